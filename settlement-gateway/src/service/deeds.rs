@@ -7,14 +7,14 @@
 use super::asker::Asker;
 use super::command::{Call, Command, Takes, act, change, find as search, find_change, read};
 use super::invitations::usual_currency;
-use super::judge::{Waits, is_in_parts, judge, sum};
+use super::judge::{is_in_parts, judge, sum, words};
 use super::{Service, about, cash, parse};
 use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::deeds::{self, Wanted};
 use crate::register::{Register, staff};
 use crate::wire;
-use crate::wire::deeds::{Ask, Deed as Told, Deeds, Judge, State as Became};
+use crate::wire::deeds::{Ask, Check, Checked, Deed as Told, Deeds, Judge, State as Became, Waits};
 use crate::wire::staff::Role::Support;
 use hundi_journal::account::CustomerId;
 use hundi_node::pasted;
@@ -31,6 +31,8 @@ pub(super) fn commands() -> Vec<Command> {
         change(Support, "/v1/deeds", "Ask for a change, with a reason.", ask).directly(),
         read("/v1/deeds/{id}", "A deed.", show),
         change(Support, "/v1/deeds/{id}/second", "Agree to a colleague's deed, or not.", second)
+            .directly(),
+        change(Support, "/v1/deeds/check", "Ask whether one would wait for a colleague.", check)
             .directly(),
         act(Support, "/v1/deeds/{id}/again", "Finish a deed that was cut off.", again).directly(),
     ]
@@ -68,14 +70,12 @@ pub(super) fn check_length(reason: &str) -> Result<(), Problem> {
     Ok(())
 }
 
-async fn ask(Call { app, by: asker, .. }: Call, mut ask: Ask) -> Result<Told, Problem> {
-    ask.reason = ask.reason.trim().to_owned();
-    if ask.reason.is_empty() {
-        return Err(
-            Problem::input("say why, in a few words: colleagues read it").because("no-reason")
-        );
-    }
-    check_length(&ask.reason)?;
+/// A deed as it is asked for, in which minute, and why it waits by itself.
+async fn draft(
+    app: &Service,
+    asker: &Asker,
+    ask: &mut Ask,
+) -> Result<(deeds::Deed, u64, Option<Waits>), Problem> {
     let Some(fields) = ask.body.as_object_mut() else {
         return Err(Problem::input("the body of a request is an object, {} if it has no fields"));
     };
@@ -90,33 +90,62 @@ async fn ask(Call { app, by: asker, .. }: Call, mut ask: Ask) -> Result<Told, Pr
             *text = customer.to_string();
         }
     }
-    let waits = judge(&app, &asker, &ask).await?;
+    let waits = judge(app, asker, (&ask.path, &ask.body)).await?;
     let (at, who) = (micros(), asker.login().to_owned());
     // A form that has a number of its own is the same one whenever it is sent again.
     let is_numbered = ask.body.get("reference").is_some_and(Value::is_string);
-    let about =
-        about::accounts(&app, [(&*ask.path, &ask.body)]).await?.into_iter().next().flatten();
+    let about = about::accounts(app, [(&*ask.path, &ask.body)]).await?.into_iter().next().flatten();
     let minute = if is_numbered { 0 } else { at / 1_000_000 / SAME_SECONDS };
     let deed = deeds::Deed {
-        id: number(&who, &ask, minute),
+        id: number(&who, ask, minute),
         asked: at,
         path: ask.path.clone(),
         body: ask.body.to_string(),
         reason: ask.reason.clone(),
         state: if waits.is_some() { Became::Waits } else { Became::Unclear },
-        answer: waits.map_or_else(String::new, Waits::words),
+        answer: waits.map_or_else(String::new, words),
         colleague: String::new(),
         colleague_reason: String::new(),
         decided: 0,
         account: about.map_or_else(String::new, |(customer, _)| customer.to_string()),
-        who: who.clone(),
+        who,
     };
+    Ok((deed, minute, waits))
+}
+
+/// Whether something would wait for a colleague: the desk says so before anybody asks for it.
+async fn check(
+    Call { app, by: asker, .. }: Call,
+    Check { path, body }: Check,
+) -> Result<Checked, Problem> {
+    let mut ask = Ask { path, body, reason: String::new() };
+    let (deed, _, waits) = draft(&app, &asker, &mut ask).await?;
+    let waits = match waits {
+        None if asker.is_staff() && is_in_parts(&app, &deed).await? => Some(Waits::Parts),
+        waits => waits,
+    };
+    Ok(Checked { waits })
+}
+
+async fn ask(Call { app, by: asker, .. }: Call, mut ask: Ask) -> Result<Told, Problem> {
+    ask.reason = ask.reason.trim().to_owned();
+    if ask.reason.is_empty() {
+        return Err(
+            Problem::input("say why, in a few words: colleagues read it").because("no-reason")
+        );
+    }
+    check_length(&ask.reason)?;
+    let (deed, minute, waits) = draft(&app, &asker, &mut ask).await?;
+    let is_numbered = minute == 0;
     // A second click may come in the next minute, or overtake the first one.
     let beside = match is_numbered {
         true => [deed.id; 2],
-        false => [minute.saturating_sub(1), minute + 1].map(|minute| number(&who, &ask, minute)),
+        false => {
+            [minute.saturating_sub(1), minute + 1].map(|minute| number(&deed.who, &ask, minute))
+        }
     };
-    let new = deed.clone();
+    let (new, body) = (deed.clone(), deed.body.as_bytes());
+    let is_taken = find_change(&deed.path).is_some_and(|(command, _)| command.reads(body));
     let kept = app.registered(move |register| {
         deeds::add_once(register, &new, beside, SAME_SECONDS * 1_000_000)
     });
@@ -124,27 +153,33 @@ async fn ask(Call { app, by: asker, .. }: Call, mut ask: Ask) -> Result<Told, Pr
     // Whoever has mended what was wrong asks for the same again: nothing was done by it yet.
     let is_new = kept == deed || kept.state == Became::Refused;
     if !is_new {
-        return show_one(&app, kept).await;
+        return show_one(&app, &asker, kept).await;
     }
     let waits = match waits {
+        // What the request does not take is refused at once, and keeps no colleague busy.
+        Some(Waits::Sum) | None if !is_taken => None,
         None if asker.is_staff() && is_in_parts(&app, &kept).await? => Some(Waits::Parts),
         waits => waits,
     };
-    let Some(waits) = waits else { return carry_out(&app, kept).await };
+    let Some(waits) = waits else { return carry_out(&app, &asker, kept).await };
     if kept.state != Became::Waits {
         // The colleague reads why it waits.
-        let (number, why) = (kept.id, waits.words());
+        let (number, why) = (kept.id, words(waits));
         let waits = deeds::Deed { state: Became::Waits, answer: why.clone(), ..kept };
         let wait =
             move |register: &dyn Register| deeds::end(register, &number, Became::Waits, &why, 0);
         app.registered(wait).await?;
-        return show_one(&app, waits).await;
+        return show_one(&app, &asker, waits).await;
     }
-    show_one(&app, kept).await
+    show_one(&app, &asker, kept).await
 }
 
 /// Has done what a deed asks for, and notes what came of it.
-async fn carry_out(app: &Arc<Service>, mut deed: deeds::Deed) -> Result<Told, Problem> {
+async fn carry_out(
+    app: &Arc<Service>,
+    asker: &Asker,
+    mut deed: deeds::Deed,
+) -> Result<Told, Problem> {
     let done = match find_change(&deed.path) {
         Some((command, at)) => {
             let by = Asker::Deed(deed.who.clone());
@@ -161,7 +196,7 @@ async fn carry_out(app: &Arc<Service>, mut deed: deeds::Deed) -> Result<Told, Pr
     deed.decided = now();
     let (id, state, answer, at) = (deed.id, deed.state, deed.answer.clone(), deed.decided);
     app.registered(move |register| deeds::end(register, &id, state, &answer, at)).await?;
-    let mut told = show_one(app, deed).await?;
+    let mut told = show_one(app, asker, deed).await?;
     if let (Some(link), Some(Value::Object(fields))) = (link, &mut told.answer) {
         fields.insert("url".to_owned(), link);
     }
@@ -232,8 +267,8 @@ async fn second(Call { app, by: asker, at: id, .. }: Call, body: Judge) -> Resul
         deeds::one(register, &number)
     });
     match judged.await? {
-        Some(deed) if body.agree => carry_out(&app, deed).await,
-        Some(deed) => show_one(&app, deed).await,
+        Some(deed) if body.agree => carry_out(&app, &asker, deed).await,
+        Some(deed) => show_one(&app, &asker, deed).await,
         None => Err(Problem::conflict("somebody has decided about this already: look at it again")),
     }
 }
@@ -242,14 +277,14 @@ async fn second(Call { app, by: asker, at: id, .. }: Call, body: Judge) -> Resul
 async fn again(Call { app, by: asker, at: id, .. }: Call) -> Result<Told, Problem> {
     let deed = find(&app, &id).await?;
     if deed.state != Became::Unclear {
-        return show_one(&app, deed).await;
+        return show_one(&app, &asker, deed).await;
     }
     check_role(&asker, &deed)?;
     if !find_change(&deed.path).is_some_and(|(command, _)| command.can_be_repeated) {
         let detail = "this may have been done: look whether it was, and ask for it anew if not";
         return Err(Problem::conflict(detail));
     }
-    carry_out(&app, deed).await
+    carry_out(&app, &asker, deed).await
 }
 
 /// Which deeds.
@@ -270,7 +305,7 @@ pub(crate) struct Which {
     limit: Option<u64>,
 }
 
-async fn list(Call { app, .. }: Call, which: Which) -> Result<Deeds, Problem> {
+async fn list(Call { app, by: asker, .. }: Call, which: Which) -> Result<Deeds, Problem> {
     let Which { state, about, slip, by, before, limit } = which;
     let limit = limit.unwrap_or(DEEDS_MAX);
     if !(1..=DEEDS_MAX).contains(&limit) {
@@ -292,22 +327,26 @@ async fn list(Call { app, .. }: Call, which: Which) -> Result<Deeds, Problem> {
     };
     let found = app.registered(move |register| deeds::list(register, &wanted)).await?;
     let next = found.last().filter(|_| found.len() as u64 == limit).map(|last| last.asked);
-    Ok(Deeds { deeds: render_all(&app, found).await?, next })
+    Ok(Deeds { deeds: render_all(&app, &asker, found).await?, next })
 }
 
-async fn show(Call { app, at: id, .. }: Call) -> Result<Told, Problem> {
+async fn show(Call { app, by: asker, at: id, .. }: Call) -> Result<Told, Problem> {
     let deed = find(&app, &id).await?;
-    show_one(&app, deed).await
+    show_one(&app, &asker, deed).await
 }
 
-async fn show_one(app: &Service, deed: deeds::Deed) -> Result<Told, Problem> {
-    let shown = render_all(app, vec![deed]).await?.pop();
+async fn show_one(app: &Service, asker: &Asker, deed: deeds::Deed) -> Result<Told, Problem> {
+    let shown = render_all(app, asker, vec![deed]).await?.pop();
     shown.ok_or_else(|| Problem::not_found("there is no such deed"))
 }
 
-async fn render_all(app: &Service, deeds: Vec<deeds::Deed>) -> Result<Vec<Told>, Problem> {
+async fn render_all(
+    app: &Service,
+    asker: &Asker,
+    deeds: Vec<deeds::Deed>,
+) -> Result<Vec<Told>, Problem> {
     let names = names(app).await?;
-    let mut told: Vec<Told> = deeds.into_iter().map(|deed| render(deed, &names)).collect();
+    let mut told: Vec<Told> = deeds.into_iter().map(|deed| render(deed, asker, &names)).collect();
     let accounts = about::accounts(app, told.iter().map(|it| (&*it.path, &it.body))).await?;
     // Whoever is invited has no account yet, and the bank may choose the currency.
     let is_open = |deed: &Told| sum(&deed.body) > 0 && deed.body["currency"].is_null();
@@ -333,16 +372,20 @@ async fn names(app: &Service) -> Result<BTreeMap<String, String>, Problem> {
     Ok(all.into_iter().map(|member| (member.login, member.name)).collect())
 }
 
-fn render(deed: deeds::Deed, names: &BTreeMap<String, String>) -> Told {
+fn render(deed: deeds::Deed, asker: &Asker, names: &BTreeMap<String, String>) -> Told {
     let name = |login: &str| match login {
         "" => "the gateway's machine".to_owned(),
         login => names.get(login).cloned().unwrap_or_else(|| login.to_owned()),
     };
+    let yours = deed.state == Became::Waits
+        && deed.who != asker.login()
+        && check_role(asker, &deed).is_ok();
     let is_judged = deed.state == Became::Declined || !deed.colleague.is_empty();
     let second = Some(deed.colleague).filter(|_| is_judged);
     let answer = serde_json::from_str::<Value>(&deed.answer).ok();
     let problem = (deed.state != Became::Done).then(|| answer.clone()).flatten();
     Told {
+        yours,
         id: CustomerId(deed.id).to_string(),
         at: deed.asked / 1_000_000,
         by_name: name(&deed.who),

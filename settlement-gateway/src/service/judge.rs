@@ -10,33 +10,19 @@ use crate::problem::Problem;
 use crate::register::deeds::{self, Deed, Wanted};
 use crate::register::holders;
 use crate::store::StoreError;
-use crate::wire::deeds::{Ask, State};
+use crate::wire::deeds::{State, Waits};
 use hundi_journal::account::{Account, CustomerId};
 use hundi_ledger::money::Currency;
 use hundi_node::money::{decimals, parse_currency};
 use hundi_node::pasted;
 use serde_json::Value;
 
-/// Why a deed waits for a colleague.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Waits {
-    /// Somebody gets access to more than one person moves alone.
-    Access,
-    Role,
-    Always,
-    Sum,
-    /// With what went before it, it is more than one person moves alone.
-    Parts,
-}
-
-impl Waits {
-    /// What the colleague reads, where the deed itself does not show it.
-    pub(super) fn words(self) -> String {
-        match self {
-            Waits::Access => because(OPENS_MUCH),
-            Waits::Parts => because(IN_PARTS),
-            Waits::Role | Waits::Always | Waits::Sum => String::new(),
-        }
+/// What the colleague reads, where the deed itself does not show why it waits.
+pub(super) fn words(waits: Waits) -> String {
+    match waits {
+        Waits::Access => because(OPENS_MUCH),
+        Waits::Parts => because(IN_PARTS),
+        Waits::Role | Waits::Always | Waits::Sum => String::new(),
     }
 }
 
@@ -45,7 +31,7 @@ impl Waits {
 pub(super) async fn judge(
     app: &Service,
     asker: &Asker,
-    Ask { path, body, .. }: &Ask,
+    (path, body): (&str, &Value),
 ) -> Result<Option<Waits>, Problem> {
     let (command, at) = find_change(path)
         .ok_or_else(|| Problem::input(format!("{path:?} is no request that changes something")))?;
@@ -60,10 +46,7 @@ pub(super) async fn judge(
     } else if command.takes_two {
         Some(Waits::Always)
     } else {
-        // What it does not take is refused at once.
-        let is_large =
-            command.reads(body.to_string().as_bytes()) && is_large(app, path, body).await?;
-        is_large.then_some(Waits::Sum)
+        is_large(app, path, body).await?.then_some(Waits::Sum)
     })
 }
 
@@ -196,6 +179,5 @@ fn is_alone(deed: &Deed) -> bool {
 }
 
 fn moved_by(deed: &Deed) -> u64 {
-    let taken = find_change(&deed.path).filter(|(it, _)| it.reads(deed.body.as_bytes()));
-    taken.and_then(|_| serde_json::from_str(&deed.body).ok()).map_or(0, |body| moved(&body))
+    serde_json::from_str(&deed.body).map_or(0, |body| moved(&body))
 }

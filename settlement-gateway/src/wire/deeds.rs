@@ -61,6 +61,41 @@ pub struct Ask {
     pub reason: String,
 }
 
+/// Asks whether something would wait for a colleague.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Check {
+    /// As in a deed.
+    pub path: String,
+    /// As in a deed. What is not typed yet can be left out.
+    #[schema(value_type = Object)]
+    pub body: Value,
+}
+
+/// Why a deed waits for a colleague.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+#[schema(as = WaitsFor)]
+pub enum Waits {
+    /// Somebody gets access to more than one person moves alone.
+    Access,
+    /// It is for people in a higher role.
+    Role,
+    /// Two people always decide about it.
+    Always,
+    /// It is more than one person moves alone.
+    Sum,
+    /// With what the same person did before on that account and day, it is more than that.
+    Parts,
+}
+
+/// The answer.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Checked {
+    /// Why it would wait; nothing if it would be done at once.
+    pub waits: Option<Waits>,
+}
+
 /// Decides about a colleague's deed.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -101,6 +136,9 @@ pub struct Deed {
     pub reason: String,
     /// What became of it.
     pub state: State,
+    /// Whether it waits for whoever asks now.
+    #[serde(default)]
+    pub yours: bool,
     /// The login of the second person, if one has decided.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub second: Option<String>,

@@ -1,6 +1,7 @@
 //! The desk: who logs in, who may do what, and what two people do together.
 
 mod again;
+mod checks;
 mod newcomers;
 mod refused;
 

@@ -1,0 +1,51 @@
+//! The desk asks whether something would wait for a colleague, and whose word a deed waits for.
+
+use super::{agree, deed, member};
+use crate::gateway::{Running, init, open};
+use serde_json::{Value, json};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_gateway_says_what_waits_and_for_whom() {
+    let dir = tempfile::tempdir().unwrap();
+    let gateway = Running::start(&init(&dir.path().join("bank"))).await;
+    let asked = gateway.with(|api| {
+        let (_, account) = open(api, "Asha", 11, 2_000_000, 5_000);
+        let [clerk, sita, anil] = [("meera", "support"), ("sita", "reviewer"), ("anil", "admin")]
+            .map(|(login, role)| member(api, login, role));
+        let fund = format!("/v1/accounts/{account}/fund");
+        let sum = |minor: u64| json!({ "amount_minor": minor });
+        let holder = json!({ "account": account, "phone": "98765 43210", "tier": 1 });
+        let cases: [(_, &str, Value, Value); 8] = [
+            (&sita, &fund, sum(1_000), Value::Null),
+            (&clerk, &fund, sum(1_000), json!("role")),
+            (&sita, &fund, sum(1_000_001), json!("sum")),
+            // Nothing is typed yet.
+            (&sita, &fund, json!({}), Value::Null),
+            (&anil, "/v1/resume", json!({}), json!("always")),
+            (&sita, "/v1/holders", holder, json!("access")),
+            (&clerk, "/v1/invitations", json!({ "name": "Ravi" }), Value::Null),
+            (&clerk, "/v1/invitations", json!({ "name": "Ravi", "fund_minor": 1 }), json!("role")),
+        ];
+        for (who, path, body, waits) in cases {
+            let checked = who.ok("/v1/deeds/check", &json!({ "path": path, "body": body }));
+            assert_eq!(checked["waits"], waits, "{path} {body}");
+        }
+        // Nothing was done by that, nor is it listed.
+        assert_eq!(api.read("/v1/deeds")["deeds"], json!([]));
+
+        // In parts it is as much.
+        assert_eq!(deed(&sita, &fund, sum(600_000), "slip 1")["state"], "done");
+        let rest = json!({ "path": fund, "body": sum(600_000) });
+        assert_eq!(sita.ok("/v1/deeds/check", &rest)["waits"], "parts");
+        assert_eq!(anil.ok("/v1/deeds/check", &rest)["waits"], Value::Null);
+
+        let waits = deed(&sita, &fund, sum(600_000), "slip 2");
+        let path = format!("/v1/deeds/{}", waits["id"].as_str().unwrap());
+        let yours = [&sita, &clerk, &anil].map(|who| who.read(&path)["yours"].clone());
+        assert_eq!(yours, [json!(false), json!(false), json!(true)]);
+        assert_eq!(agree(&anil, &waits).1["yours"], false, "it is done");
+        assert_eq!(api.post("/v1/deeds/check", &json!({ "path": "/v1/x", "body": {} })).0, 400);
+    });
+    asked.await;
+    gateway.stop().await;
+}
