@@ -1,6 +1,9 @@
 //! What every register promises, tried from outside. It panics where one breaks its word, as tests do.
 
+mod drawers;
 mod own;
+
+pub use drawers::{finds_drawers, writes_drawers};
 
 use super::counter::Part;
 use super::deeds::{Deed, Wanted};
@@ -287,6 +290,7 @@ pub fn keeps_the_desk(open: &(dyn Fn() -> Box<dyn Register> + Sync), other: &dyn
     assert_eq!(must(logins::logged_in(&*register, hash("token"), 13)), None);
     assert_eq!(must(passkeys::one(&*register, hash("passkey"))), None);
     own::keeps(open, other);
+    drawers::keeps(open, other);
 }
 
 /// However many guess at once, and at whichever gateway, a name has so many tries until its owner logs in or some time is over.

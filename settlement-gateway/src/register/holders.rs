@@ -352,6 +352,7 @@ pub(crate) fn change(
 /// the same id, and inherits nothing.
 pub(crate) fn forget(register: &dyn Register, id: &[u8; 16]) -> Result<(), StoreError> {
     let all = [FORGET, LET_GO, ADMIT, rules::FORGET, guardians::FORGET, guardians::FORGET_PAYMENTS];
+    super::drawers::erase(register, id)?;
     register.change(&all.map(|statement| (statement, vec![(*id).into()]))).map(drop)
 }
 

@@ -1,6 +1,7 @@
 //! Invitations: who is promised an account, a limit and money, and whose device has come.
 
 use super::Register;
+use super::rows::{Columns, Value};
 use crate::store::StoreError;
 use hundi_journal::account::CustomerId;
 use hundi_ledger::id::{PublicKey, SealingKey};
@@ -65,6 +66,55 @@ impl Invitation {
     pub fn customer(&self) -> CustomerId {
         self.account.unwrap_or_else(|| self.id.new_account())
     }
+
+    /// Its columns, before anybody has joined.
+    pub(super) fn row(&self) -> Vec<Value> {
+        vec![
+            self.id.0.into(),
+            self.name.as_str().into(),
+            self.currency.code().into(),
+            self.limit.minor().into(),
+            self.fund.minor().into(),
+            Value::Flag(self.shows_name),
+            self.expires.into(),
+            self.account.map_or(Value::NoBytes, |account| account.0.into()),
+        ]
+    }
+
+    /// The invitation in a row, unless somebody has changed that to what is none: it is left alone, and said.
+    pub(super) fn read(mut row: Columns) -> Option<Self> {
+        let (id, name) = (row.bytes(), row.text()?);
+        let read = id.and_then(|id| Self::rest(InvitationId(id), name.clone(), row));
+        if read.is_none() {
+            tracing::warn!(
+                "the invitation of {name:?} cannot be read: the register was changed by hand"
+            );
+        }
+        read
+    }
+
+    fn rest(id: InvitationId, name: String, mut row: Columns) -> Option<Self> {
+        Some(Self {
+            id,
+            name,
+            currency: Currency::new(&row.text()?).ok()?,
+            limit: Amount::new(row.number()?).ok()?,
+            fund: Amount::new(row.number()?).ok()?,
+            shows_name: row.number()? > 0,
+            expires: row.number()?,
+            account: row.blob().map(|id| id.try_into().map(CustomerId)).transpose().ok()?,
+            guest: match (row.blob(), row.blob(), row.text(), row.number()) {
+                (Some(author), Some(sealing), Some(digits), Some(joined)) => Some(Guest {
+                    author: PublicKey(author.try_into().ok()?),
+                    sealing: SealingKey(sealing.try_into().ok()?),
+                    digits,
+                    joined,
+                }),
+                _ => None,
+            },
+            confirmed: row.number(),
+        })
+    }
 }
 
 /// The device that has joined.
@@ -78,65 +128,6 @@ pub struct Guest {
     pub digits: String,
     /// When, Unix seconds.
     pub joined: u64,
-}
-
-/// The columns of a guest; all of them are there, or none.
-pub(crate) type GuestColumns = (Option<Vec<u8>>, Option<Vec<u8>>, Option<String>, Option<i64>);
-
-/// A row as an engine gives it.
-pub(crate) struct Row {
-    pub(crate) id: Vec<u8>,
-    pub(crate) name: String,
-    pub(crate) currency: String,
-    pub(crate) limit_minor: i64,
-    pub(crate) fund_minor: i64,
-    pub(crate) shows_name: bool,
-    pub(crate) expires: i64,
-    pub(crate) account: Option<Vec<u8>>,
-    pub(crate) guest: GuestColumns,
-    pub(crate) confirmed: Option<i64>,
-}
-
-impl Row {
-    /// The invitation, unless somebody has changed the row to what is none: that one is left alone, and said.
-    pub(crate) fn read(self) -> Option<Invitation> {
-        let name = self.name.clone();
-        let read = self.invitation();
-        if read.is_none() {
-            tracing::warn!(
-                "the invitation of {name:?} cannot be read: the register was changed by hand"
-            );
-        }
-        read
-    }
-
-    fn invitation(self) -> Option<Invitation> {
-        let amount = |minor: i64| Amount::new(u64::try_from(minor).ok()?).ok();
-        let guest = match self.guest {
-            (Some(author), Some(sealing), Some(digits), Some(joined)) => Some(Guest {
-                author: PublicKey(author.try_into().ok()?),
-                sealing: SealingKey(sealing.try_into().ok()?),
-                digits,
-                joined: joined.cast_unsigned(),
-            }),
-            _ => None,
-        };
-        Some(Invitation {
-            id: InvitationId(self.id.try_into().ok()?),
-            name: self.name,
-            currency: Currency::new(&self.currency).ok()?,
-            limit: amount(self.limit_minor)?,
-            fund: amount(self.fund_minor)?,
-            shows_name: self.shows_name,
-            expires: self.expires.cast_unsigned(),
-            account: match self.account {
-                Some(account) => Some(CustomerId(account.try_into().ok()?)),
-                None => None,
-            },
-            guest,
-            confirmed: self.confirmed.map(i64::cast_unsigned),
-        })
-    }
 }
 
 const GUEST: &str = "SELECT confirmed FROM invitation WHERE author = $1";

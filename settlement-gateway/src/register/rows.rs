@@ -12,6 +12,10 @@ pub enum Value {
     Text(String),
     /// Bytes: an id, a hash or a key.
     Bytes(Vec<u8>),
+    /// Yes or no. It is read as the number 1 or 0.
+    Flag(bool),
+    /// Nothing, in a column of bytes.
+    NoBytes,
 }
 
 impl From<u64> for Value {

@@ -2,8 +2,8 @@
 //! are counted as they appear, and so stand in their order.
 
 use super::{
-    attempts, counter, deeds, devices, guardians, holders, logins, notes, passkeys, recoveries,
-    rules, sales, slips, staff,
+    attempts, counter, deeds, devices, drawers, guardians, holders, logins, notes, passkeys,
+    recoveries, rules, sales, slips, staff,
 };
 
 /// A table: what it is called, whether it is there, and how it is made.
@@ -23,14 +23,14 @@ pub(crate) struct Whole {
 }
 
 /// Tables that every engine reads and writes by [`super::rows::Rows`].
-pub(crate) const WHOLE: [Whole; 27] = {
+pub(crate) const WHOLE: [Whole; 28] = {
     let ([a, b, c], [d, e, f, g]) = (logins::TABLES, notes::TABLES);
     let ([h, i, j, x], [k, l, m]) = (holders::TABLES, counter::TABLES);
     let ([n, o], [p, q], r) = (passkeys::TABLES, guardians::TABLES, rules::TABLE);
     let (s, t, u) = (staff::TABLE, deeds::TABLE, slips::TABLE);
     let (v, w, [y, z]) = (attempts::TABLE, sales::TABLE, devices::TABLES);
-    let found = recoveries::TABLE;
-    [a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, t, u, v, w, x, y, z, found]
+    let (found, rest) = (recoveries::TABLE, drawers::TABLE);
+    [a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, t, u, v, w, x, y, z, found, rest]
 };
 
 /// All of them but those and that of accounts, which stands beside the journal in a database since the first release.

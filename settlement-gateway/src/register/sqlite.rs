@@ -1,16 +1,12 @@
 //! The register in a file of the gateway's directory.
 
+use super::Register;
 use super::rows::{Asked, Columns, Rows, Value};
 use super::sql::{self, TABLES, WHOLE};
-use super::{Device, Guest, Invitation, InvitationId, Register, Row};
-use crate::store::{AccountRow, StoreError};
-use hundi_api::people::Contact;
-use hundi_journal::account::CustomerId;
-use hundi_ledger::codec;
-use hundi_ledger::id::PublicKey;
+use crate::store::StoreError;
 use hundi_node::home::HomeError;
-use rusqlite::types::ValueRef;
-use rusqlite::{Connection, Error, Params, ToSql, params};
+use rusqlite::types::{Null, ValueRef};
+use rusqlite::{Connection, Error, ToSql};
 use std::fs::OpenOptions;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
@@ -60,40 +56,10 @@ impl Sqlite {
     fn done<T>(&self, done: Result<T, Error>) -> Result<T, StoreError> {
         done.map_err(|error| refused(&self.path, &error))
     }
-
-    fn execute(&self, statement: &str, row: impl Params) -> Result<(), StoreError> {
-        self.done(self.connection().execute(statement, row)).map(drop)
-    }
-
-    fn rows<T>(
-        &self,
-        statement: &str,
-        of: impl Params,
-        read: impl FnMut(&rusqlite::Row<'_>) -> Result<T, Error>,
-    ) -> Result<Vec<T>, StoreError> {
-        let connection = self.connection();
-        let asked = connection.prepare_cached(statement);
-        self.done(asked.and_then(|mut asked| asked.query_map(of, read)?.collect()))
-    }
 }
 
 fn refused(path: &Path, error: &Error) -> StoreError {
     StoreError::Refused { place: path.display().to_string(), error: error.to_string() }
-}
-
-fn read(row: &rusqlite::Row<'_>) -> Result<Row, Error> {
-    Ok(Row {
-        id: row.get(0)?,
-        name: row.get(1)?,
-        currency: row.get(2)?,
-        limit_minor: row.get(3)?,
-        fund_minor: row.get(4)?,
-        shows_name: row.get(5)?,
-        expires: row.get(6)?,
-        account: row.get(7)?,
-        guest: (row.get(8)?, row.get(9)?, row.get(10)?, row.get(11)?),
-        confirmed: row.get(12)?,
-    })
 }
 
 /// The parameters of a statement, as the library takes them.
@@ -102,6 +68,8 @@ fn parameter(value: &Value) -> &dyn ToSql {
         Value::Number(number) => number,
         Value::Text(text) => text,
         Value::Bytes(bytes) => bytes,
+        Value::Flag(flag) => flag,
+        Value::NoBytes => &Null,
     }
 }
 
@@ -146,91 +114,7 @@ impl Rows for Sqlite {
     }
 }
 
-impl Register for Sqlite {
-    fn invite(&self, invitation: &Invitation) -> Result<(), StoreError> {
-        let Invitation { id, name, currency, limit, fund, shows_name, expires, .. } = invitation;
-        let (limit, fund) = (limit.minor().cast_signed(), fund.minor().cast_signed());
-        let (currency, expires) = (currency.code(), expires.cast_signed());
-        let account = invitation.account.map(|account| account.0);
-        let row = params![id.0, name, currency, limit, fund, shows_name, expires, account];
-        self.execute(sql::INVITE, row)
-    }
-
-    fn claim(&self, id: &InvitationId, guest: &Guest) -> Result<Option<Invitation>, StoreError> {
-        let Guest { author, sealing, digits, joined } = guest;
-        let row = params![author.0, sealing.0, digits, joined.cast_signed(), id.0];
-        self.execute(sql::CLAIM, row)?;
-        let held = self.rows(sql::READ_INVITATION, [id.0], read)?;
-        Ok(held.into_iter().next().and_then(Row::read))
-    }
-
-    fn withdraw(&self, id: &InvitationId, at: u64) -> Result<(), StoreError> {
-        self.execute(sql::WITHDRAW, params![at.cast_signed(), id.0])
-    }
-
-    fn confirm(&self, id: &InvitationId, at: u64) -> Result<(), StoreError> {
-        self.execute(sql::CONFIRM, params![at.cast_signed(), id.0])
-    }
-
-    fn invitations(&self) -> Result<Vec<Invitation>, StoreError> {
-        let rows = self.rows(sql::INVITATIONS, (), read)?;
-        Ok(rows.into_iter().filter_map(Row::read).collect())
-    }
-
-    fn name(&self, accounts: &[(CustomerId, AccountRow)]) -> Result<(), StoreError> {
-        let mut connection = self.connection();
-        let named = connection.transaction().and_then(|all| {
-            let mut name = all.prepare(sql::NAME)?;
-            for (customer, row) in accounts {
-                name.execute(params![customer.0, codec::encode(row)])?;
-            }
-            drop(name);
-            all.commit()
-        });
-        self.done(named)
-    }
-
-    fn account(&self, customer: &CustomerId) -> Result<Option<AccountRow>, StoreError> {
-        let rows = self.rows(sql::NAMED, [customer.0], |row| row.get::<_, Vec<u8>>(0))?;
-        Ok(rows.first().and_then(|row| AccountRow::read(row)))
-    }
-
-    fn accounts(&self) -> Result<Vec<(CustomerId, AccountRow)>, StoreError> {
-        let rows = self.rows(sql::ACCOUNTS, (), |row| Ok((row.get(0)?, row.get(1)?)))?;
-        let read = |(id, row): (Vec<u8>, Vec<u8>)| {
-            Some((CustomerId(id.try_into().ok()?), AccountRow::read(&row)?))
-        };
-        Ok(rows.into_iter().filter_map(read).collect())
-    }
-
-    fn note_device(&self, author: &PublicKey, device: &Device) -> Result<(), StoreError> {
-        let row = params![author.0, device.kind, device.joined.cast_signed()];
-        self.execute(sql::NOTE_DEVICE, row)
-    }
-
-    fn device(&self, author: &PublicKey) -> Result<Option<Device>, StoreError> {
-        let read = |row: &rusqlite::Row<'_>| {
-            let joined: i64 = row.get(1)?;
-            Ok(Device { kind: row.get(0)?, joined: joined.cast_unsigned() })
-        };
-        Ok(self.rows(sql::READ_DEVICE, [author.0], read)?.pop())
-    }
-
-    fn change_contact(&self, customer: &CustomerId, contact: &Contact) -> Result<(), StoreError> {
-        let Contact { author, name, link } = contact;
-        if name.is_empty() {
-            return self.execute(sql::FORGET_CONTACT, params![customer.0, author]);
-        }
-        self.execute(sql::KEEP_CONTACT, params![customer.0, author, name, link])
-    }
-
-    fn contacts(&self, customer: &CustomerId) -> Result<Vec<Contact>, StoreError> {
-        let read = |row: &rusqlite::Row<'_>| {
-            Ok(Contact { author: row.get(0)?, name: row.get(1)?, link: row.get(2)? })
-        };
-        self.rows(sql::CONTACTS, [customer.0], read)
-    }
-}
+impl Register for Sqlite {}
 
 #[cfg(test)]
 mod tests {

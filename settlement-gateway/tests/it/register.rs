@@ -2,7 +2,9 @@
 //! folder.
 
 use hundi_api::people::Contact;
-use hundi_gateway::register::conformance::{finds_the_desk, writes_the_desk};
+use hundi_gateway::register::conformance::{
+    finds_drawers, finds_the_desk, writes_drawers, writes_the_desk,
+};
 use hundi_gateway::register::sqlite::Sqlite;
 use hundi_gateway::register::{Device, Guest, Invitation, InvitationId, Register};
 use hundi_gateway::store::AccountRow;
@@ -45,24 +47,33 @@ fn known(customer: u8) -> (CustomerId, AccountRow, Device, Contact) {
     (CustomerId([customer; 16]), row, device, contact)
 }
 
-/// What the desk and the counter keep is in a file of its own: `desk.sqlite`.
-#[test]
-fn a_stored_desk_opens_as_it_was() {
+/// Every release's register of that name has what was written into it.
+fn opens_as_it_was(name: &str, writes: fn(&dyn Register), finds: fn(&dyn Register)) {
     if let Some(dir) = std::env::var_os("KEEP") {
-        writes_the_desk(&Sqlite::open(&Path::new(&dir).join("desk.sqlite")).unwrap());
+        writes(&Sqlite::open(&Path::new(&dir).join(name)).unwrap());
     }
     let (dir, mut found) = (tempfile::tempdir().unwrap(), 0);
     let released = concat!(env!("CARGO_MANIFEST_DIR"), "/../testnet/released");
     for release in std::fs::read_dir(released).unwrap() {
-        let stored = release.unwrap().path().join("desk.sqlite");
+        let stored = release.unwrap().path().join(name);
         if stored.exists() {
             found += 1;
             let copy = dir.path().join(format!("{found}.sqlite"));
             std::fs::copy(stored, &copy).unwrap();
-            finds_the_desk(&Sqlite::open(&copy).unwrap());
+            finds(&Sqlite::open(&copy).unwrap());
         }
     }
     assert!(found > 0);
+}
+
+#[test]
+fn a_stored_desk_opens_as_it_was() {
+    opens_as_it_was("desk.sqlite", writes_the_desk, finds_the_desk);
+}
+
+#[test]
+fn stored_drawers_open_as_they_were() {
+    opens_as_it_was("drawers.sqlite", writes_drawers, finds_drawers);
 }
 
 #[test]

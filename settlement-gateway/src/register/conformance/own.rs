@@ -78,7 +78,7 @@ fn names_and_logins(register: &dyn Register) {
 }
 
 /// Does something eight times at once, each through a register of its own, and says how often it came true.
-fn eight(
+pub(super) fn eight(
     open: &(dyn Fn() -> Box<dyn Register> + Sync),
     act: impl Fn(&dyn Register, usize) -> bool + Sync,
 ) -> usize {

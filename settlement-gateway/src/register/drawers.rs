@@ -1,0 +1,130 @@
+//! Small data that needs no table of its own: a type that serde reads and writes, in a drawer of one table. A feature names its
+//! drawer, `const VOUCHERS: Drawer<Voucher> = Drawer::of("voucher")`, and no database has to be migrated for it.
+//!
+//! Such types only ever gain fields that may be missing. Fields that a later release has written stay when this one changes the rest.
+
+use super::rows::{Columns, Value};
+use super::sql::{Table, Whole};
+use super::{Register, if_migrated};
+use crate::store::StoreError;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::Value as Json;
+use std::marker::PhantomData;
+
+pub(crate) const TABLE: Whole = Whole {
+    table: Table {
+        name: "drawer",
+        is_there: "SELECT kind FROM drawer LIMIT 0",
+        // The second key is an index: all that is about somebody is found, and erased, at once.
+        make: "CREATE TABLE IF NOT EXISTS drawer (kind TEXT NOT NULL, id BYTEA NOT NULL, about BYTEA NOT NULL, \
+               body TEXT NOT NULL, PRIMARY KEY (kind, id), UNIQUE (about, kind, id))",
+    },
+    all: "SELECT kind, id, about, body FROM drawer",
+    add: ADD,
+};
+
+const ADD: &str = "INSERT INTO drawer (kind, id, about, body) VALUES ($1, $2, $3, $4) \
+     ON CONFLICT (kind, id) DO NOTHING";
+const ONE: &str = "SELECT body FROM drawer WHERE kind = $1 AND id = $2";
+const ABOUT: &str = "SELECT body FROM drawer WHERE about = $1 AND kind = $2 ORDER BY id";
+const SWAP: &str = "UPDATE drawer SET body = $1 WHERE kind = $2 AND id = $3 AND body = $4";
+const FORGET: &str = "DELETE FROM drawer WHERE kind = $1 AND id = $2";
+const ERASE: &str = "DELETE FROM drawer WHERE about = $1";
+
+/// All things of one kind, each under an id. Every call blocks, and fails as [`StoreError`] says.
+#[derive(Debug)]
+pub struct Drawer<T> {
+    kind: &'static str,
+    holds: PhantomData<fn() -> T>,
+}
+
+impl<T: Serialize + DeserializeOwned + PartialEq> Drawer<T> {
+    /// The drawer with that name, which is stored and never changes.
+    pub const fn of(kind: &'static str) -> Self {
+        Self { kind, holds: PhantomData }
+    }
+
+    /// What is kept under an id.
+    pub fn get(&self, register: &dyn Register, id: &[u8]) -> Result<Option<T>, StoreError> {
+        self.text(register, id)?.map(|text| self.read(&text)).transpose()
+    }
+
+    /// All that is about one customer or account, by id.
+    pub fn about(&self, register: &dyn Register, about: &[u8; 16]) -> Result<Vec<T>, StoreError> {
+        let rows = if_migrated(register.select(&(ABOUT, vec![(*about).into(), self.kind.into()])))?;
+        let texts = rows.into_iter().filter_map(|mut row: Columns| row.text());
+        texts.map(|text| self.read(&text)).collect()
+    }
+
+    /// Keeps something new, which goes when whoever it is `about` is erased. Returns what is kept under the id then: of several who
+    /// add at once, the first one's.
+    pub fn add(
+        &self,
+        register: &dyn Register,
+        id: &[u8],
+        about: Option<[u8; 16]>,
+        new: T,
+    ) -> Result<T, StoreError> {
+        let about = Value::Bytes(about.map(Vec::from).unwrap_or_default());
+        let body = self.write(&new)?.to_string().into();
+        register.change(&[(ADD, vec![self.kind.into(), Value::Bytes(id.into()), about, body])])?;
+        Ok(self.get(register, id)?.unwrap_or(new))
+    }
+
+    /// Changes something, if it is still as it was read. Returns what is kept then: of several who change it at once, one finds its own.
+    pub fn swap(
+        &self,
+        register: &dyn Register,
+        id: &[u8],
+        from: &T,
+        to: &T,
+    ) -> Result<Option<T>, StoreError> {
+        let Some(text) = self.text(register, id)? else { return Ok(None) };
+        let held = self.read(&text)?;
+        if held != *from {
+            return Ok(Some(held));
+        }
+        let mut body = self.write(to)?;
+        if let (Ok(Json::Object(stored)), Json::Object(known), Json::Object(body)) =
+            (serde_json::from_str(&text), self.write(from)?, &mut body)
+        {
+            for (name, unknown) in stored.into_iter().filter(|(name, _)| !known.contains_key(name))
+            {
+                body.entry(name).or_insert(unknown);
+            }
+        }
+        let (body, id_value) = (body.to_string().into(), Value::Bytes(id.into()));
+        register.change(&[(SWAP, vec![body, self.kind.into(), id_value, text.into()])])?;
+        self.get(register, id)
+    }
+
+    /// Forgets what is kept under an id.
+    pub fn forget(&self, register: &dyn Register, id: &[u8]) -> Result<(), StoreError> {
+        let forget = (FORGET, vec![self.kind.into(), Value::Bytes(id.into())]);
+        if_migrated(register.change(&[forget])).map(drop)
+    }
+
+    fn text(&self, register: &dyn Register, id: &[u8]) -> Result<Option<String>, StoreError> {
+        let one = (ONE, vec![self.kind.into(), Value::Bytes(id.into())]);
+        Ok(if_migrated(register.select(&one))?.pop().and_then(|mut row| row.text()))
+    }
+
+    fn read(&self, text: &str) -> Result<T, StoreError> {
+        serde_json::from_str(text).map_err(|error| self.damaged(&error))
+    }
+
+    fn write(&self, kept: &T) -> Result<Json, StoreError> {
+        serde_json::to_value(kept).map_err(|error| self.damaged(&error))
+    }
+
+    fn damaged(&self, error: &serde_json::Error) -> StoreError {
+        let place = format!("the register's drawer `{}`", self.kind);
+        StoreError::Refused { place, error: error.to_string() }
+    }
+}
+
+/// Forgets what any drawer has about a customer or an account, also drawers that only later releases know.
+pub(crate) fn erase(register: &dyn Register, about: &[u8; 16]) -> Result<(), StoreError> {
+    if_migrated(register.change(&[(ERASE, vec![(*about).into()])])).map(drop)
+}
