@@ -19,7 +19,7 @@ use axum::{Json, Router};
 use described::Routes;
 use hundi_api::Problem;
 use hundi_ledger::id::{AuthorId, NetworkId, SealingKey};
-use hundi_service::{Refusal, codes};
+use hundi_service::{Refusal, codes, routes};
 use object::Object;
 use serde::de::DeserializeOwned;
 use std::future::pending;
@@ -75,25 +75,13 @@ const ABOUT: &str = "What its owner may ask a device, on the same machine. In th
 
 /// Every route.
 fn router(shared: Arc<Shared>) -> Router {
-    let guarded = Routes::guarded()
+    let guarded = routes::all(Routes::guarded())
         .get("/v1/status", "How the device is, and what it carries.", mesh::status)
         .get("/v1/peers", "Whom it is in contact with.", mesh::peers)
         .post("/v1/reach", "Say whom it may be in contact with.", mesh::reach)
         .post("/v1/dial", "Look for another node.", mesh::dial)
         .get("/v1/export", "All items that it carries, as a file.", mesh::export)
         .post("/v1/import", "Take the items of such a file.", mesh::import)
-        .get("/v1/balance", "What it may promise, and what it has received.", wallet::balance)
-        .get("/v1/history", "All payments, or a part of them.", wallet::history)
-        .post("/v1/requests", "Ask for money.", wallet::request)
-        .post("/v1/requests/read", "What a request says, before it is paid.", wallet::read_request)
-        .post("/v1/requests/withdraw", "Take back what nobody has paid.", wallet::withdraw)
-        .post("/v1/payments", "Pay a request.", wallet::pay)
-        .get("/v1/payments/{id}", "What became of a payment.", wallet::payment)
-        .get("/v1/payments/{id}/codes", "What the other party's camera reads.", wallet::codes)
-        .post("/v1/codes", "Take what the camera has read.", wallet::read_code)
-        .post("/v1/refunds", "Return a payment, or a part of it.", wallet::refund)
-        .post("/v1/close", "End the newest grant.", wallet::close)
-        .post("/v1/limit", "Ask the bank for another limit.", wallet::limit)
         .post("/v1/page", "Let a page in, within a minute.", page::open)
         .behind(|all| {
             all.fallback(|| async {

@@ -23,6 +23,7 @@ pub mod telemetry;
 /// The engine, for whoever drives a node as part of something larger: the gateway.
 pub use hundi_engine as engine;
 /// How people write and read money and time.
+pub use hundi_service::routes::named;
 pub use hundi_service::{duration, link, money, origin, pasted};
 /// The file container, likewise.
 pub use hundi_transports::container;

@@ -17,7 +17,18 @@ pub mod people;
 pub mod wallet;
 
 use alloc::string::String;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+
+/// A request or an answer: it is read, written and, where an API describes itself, described.
+pub trait Typed: Serialize + DeserializeOwned + Described + Send + 'static {}
+
+impl<T: Serialize + DeserializeOwned + Described + Send + 'static> Typed for T {}
+
+#[cfg(not(feature = "describe"))]
+use core::any::Any as Described;
+#[cfg(feature = "describe")]
+use utoipa::ToSchema as Described;
 
 /// A refusal (RFC 9457, `application/problem+json`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -11,4 +11,5 @@ pub mod exports;
 pub mod log;
 mod member;
 pub mod phone;
+mod routes;
 mod shelf;

@@ -3,19 +3,16 @@
 use crate::call::{Call, Reply, What, Write as Piece};
 use crate::log::{self, Contents, LogError};
 use crate::member::{Identity, Log, Member, Moment};
+use crate::routes::{Device, said};
 use crate::shelf::Store;
 use borsh::{BorshDeserialize, BorshSerialize};
 use data_encoding::{BASE32_NOPAD, HEXLOWER_PERMISSIVE};
-use hundi_api::codes::Code;
 use hundi_api::people::{Bank, Join, Phone as Shown, Question};
-use hundi_api::wallet::Request;
 use hundi_engine::Write;
 use hundi_ledger::ask::Asking;
 use hundi_ledger::id::BankNumber;
 use hundi_ledger::record::network::Network;
-use hundi_service::{Refusal, codes, wallet};
-use serde::Serialize;
-use serde::de::DeserializeOwned;
+use hundi_service::{Refusal, codes};
 use serde_json::Value;
 
 /// A file is begun anew when it is so long, and three times as long as what counts in it.
@@ -169,56 +166,11 @@ impl Phone {
         let member = self.member.as_mut();
         let member =
             member.ok_or_else(|| Refusal::conflict("this phone has joined no bank yet"))?;
-        let (engine, now) = (member.engine(), at.now());
         let mut fresh = Vec::new();
-        let answer = match (path, body) {
-            ("/v1/balance", None) => said(&wallet::balance(engine, &self.store, now)?),
-            ("/v1/history", None) => said(&wallet::history(engine, &self.store)),
-            ("/v1/requests/read", Some(body)) => {
-                said(&wallet::read_request(engine, &self.store, &read(body)?)?)
-            }
-            (path, None) if path.starts_with("/v1/payments/") => {
-                let id = path.trim_start_matches("/v1/payments/");
-                match id.strip_suffix("/codes") {
-                    Some(id) => said(&codes::codes(engine, &self.store, id)?),
-                    None => said(&wallet::payment(engine, &self.store, id)?),
-                }
-            }
-            (path, Some(body)) => {
-                let log = &mut Log { store: &mut self.store, fresh: &mut fresh };
-                match path {
-                    "/v1/requests" => {
-                        let order = wallet::request(read(body)?, Vec::new())?;
-                        let request = member.carry_out(at, order, log, reply)?;
-                        let origin = self.identity.as_ref().map_or("", |it| &it.origin);
-                        let link = wallet::link(member.engine(), log.store, &request, origin);
-                        said(&Request { uri: link, ..wallet::shown(&request, false) })
-                    }
-                    "/v1/codes" => {
-                        let code: Code = read(body)?;
-                        let hearing = self.codes.take(&code.text, engine, log.store)?;
-                        member.hear(at, hearing.clone(), log, reply);
-                        said(&hearing.tell(member.engine(), log.store))
-                    }
-                    "/v1/payments" => {
-                        let (_, order) = wallet::pay(engine, log.store, read(body)?, now)?;
-                        said(&member.carry_out(at, order, log, reply)?)
-                    }
-                    "/v1/requests/withdraw" => {
-                        said(&member.carry_out(at, wallet::withdraw(&read(body)?)?, log, reply)?)
-                    }
-                    "/v1/refunds" => {
-                        said(&member.carry_out(at, wallet::refund(read(body)?)?, log, reply)?)
-                    }
-                    "/v1/limit" => {
-                        said(&member.carry_out(at, wallet::limit(read(body)?)?, log, reply)?)
-                    }
-                    "/v1/close" => said(&member.carry_out(at, wallet::close(), log, reply)?),
-                    _ => Err(nowhere(path)),
-                }
-            }
-            (path, None) => Err(nowhere(path)),
-        };
+        let log = Log { store: &mut self.store, fresh: &mut fresh };
+        let origin = self.identity.as_ref().map_or("", |it| &it.origin);
+        let device = Device { member, log, codes: &mut self.codes, origin, at, reply };
+        let answer = device.answer(path, body);
         self.fresh.extend(fresh.into_iter().map(Entry::Write));
         answer
     }
@@ -366,16 +318,4 @@ impl Phone {
 fn encode(entries: Vec<Entry>) -> Vec<u8> {
     // Writing into memory does not fail.
     borsh::to_vec(&entries).unwrap_or_default()
-}
-
-fn said(answer: &impl Serialize) -> Result<Value, Refusal> {
-    serde_json::to_value(answer).map_err(Refusal::conflict)
-}
-
-fn read<T: DeserializeOwned>(body: Value) -> Result<T, Refusal> {
-    serde_json::from_value(body).map_err(Refusal::input)
-}
-
-fn nowhere(path: &str) -> Refusal {
-    Refusal::missing(format!("this phone has no {path}"))
 }

@@ -1,7 +1,7 @@
 //! Tells: what a device answers its owner. Requests of the typed API become commands of the engine here, and what the
 //! engine says becomes their answers, once for everybody who drives an engine: the daemon, and the page of a phone.
 //!
-//! [`wallet`] and [`codes`] have one function for each request. Whoever drives the engine carries commands out and makes them
+//! [`routes`] lists the requests; [`wallet`] and [`codes`] have one function for each. Whoever drives the engine carries commands out and makes them
 //! durable in between. [`money`] and [`duration`] are how people write and read both.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
@@ -12,6 +12,7 @@ pub mod money;
 pub mod origin;
 pub mod pasted;
 mod reason;
+pub mod routes;
 pub mod wallet;
 
 use thiserror::Error;

@@ -1,31 +1,83 @@
-//! Asking for money, paying, returning, and looking at it: what the device answers, and how the payee is found.
+//! Asking for money, paying, returning, and looking at it: how the daemon answers the table of [`hundi_service::routes`],
+//! and how it finds the payee.
 
+use super::described::Routes;
 use super::window::Window;
-use super::{App, Body, Refused};
+use super::{App, Body, Refused, Shared};
 use crate::daemon::{Daemon, NoBluetooth, SEARCH_S};
 use axum::Json;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
-use hundi_api::codes::{Code, Codes, Heard};
-use hundi_api::wallet::{
-    AskMoney, Asked, Balance, History, Limit, Link, Paid, Pay, Payment, Refund, Request, Signed,
-    Withdraw, Withdrawn,
-};
+use hundi_api::Typed;
+use hundi_api::codes::{Code, Heard};
+use hundi_api::wallet::{AskMoney, History, Paid, Pay, Request};
 use hundi_engine::ask;
 use hundi_ledger::request::PaymentRequest;
-use hundi_service::codes;
+use hundi_service::routes::{Driver, Look, Own, Seen};
 use hundi_service::wallet::{self, Order};
 use std::sync::{Arc, PoisonError};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-pub(super) async fn balance(State(app): App) -> Result<Json<Balance>, Refused> {
-    let now = now();
-    let balance = app.daemon.ask(move |engine, shelf| wallet::balance(engine, shelf, now));
-    Ok(Json(balance.await??))
+impl Driver for Routes<Arc<Shared>> {
+    fn read<A: Typed>(self, path: &str, what: &str, look: Look<(), A>) -> Self {
+        self.get(path, what, async move |State(app): App, Path(named): Named| {
+            seen(&app.daemon, named, look, ()).await.map(Json)
+        })
+    }
+
+    fn find<B: Typed, A: Typed>(self, path: &str, what: &str, look: Look<B, A>) -> Self {
+        self.post(
+            path,
+            what,
+            async move |State(app): App, Path(named): Named, Body(body): Body<B>| {
+                seen(&app.daemon, named, look, body).await.map(Json)
+            },
+        )
+    }
+
+    fn act<A: Typed>(self, path: &str, what: &str, order: fn() -> Order<A>) -> Self {
+        self.post(path, what, async move |State(app): App| {
+            carry_out(&app.daemon, order()).await.map(Json)
+        })
+    }
+
+    fn change<B: Typed, A: Typed>(self, path: &str, what: &str, order: Look<B, Order<A>>) -> Self {
+        self.post(
+            path,
+            what,
+            async move |State(app): App, Path(named): Named, Body(body): Body<B>| {
+                let order = seen(&app.daemon, named, order, body).await?;
+                carry_out(&app.daemon, order).await.map(Json)
+            },
+        )
+    }
+
+    fn own(self, path: &str, what: &str, which: Own) -> Self {
+        match which {
+            Own::History => self.get(path, what, history),
+            Own::Request => self.post(path, what, request),
+            Own::Pay => self.post(path, what, pay),
+            Own::Code => self.post(path, what, read_code),
+        }
+    }
 }
 
-pub(super) async fn history(
+/// What a path names.
+type Named = Path<Vec<(String, String)>>;
+
+/// Looks at the device, on its thread.
+async fn seen<B: Send + 'static, A: Send + 'static>(
+    daemon: &Daemon,
+    mut named: Vec<(String, String)>,
+    look: Look<B, A>,
+    body: B,
+) -> Result<A, Refused> {
+    let (now, (_, at)) = (now(), named.pop().unwrap_or_default());
+    Ok(daemon.ask(move |engine, shelf| look(&Seen { engine, shelf, now, at: &at }, body)).await??)
+}
+
+async fn history(
     State(app): App,
     window: Result<Query<Window>, QueryRejection>,
 ) -> Result<Json<History>, Refused> {
@@ -38,18 +90,7 @@ pub(super) async fn history(
     Ok(Json(History { payments, next }))
 }
 
-pub(super) async fn payment(
-    State(app): App,
-    Path(id): Path<String>,
-) -> Result<Json<Payment>, Refused> {
-    let payment = app.daemon.ask(move |engine, shelf| wallet::payment(engine, shelf, &id));
-    Ok(Json(payment.await??))
-}
-
-pub(super) async fn request(
-    State(app): App,
-    Body(body): Body<AskMoney>,
-) -> Result<Json<Request>, Refused> {
+async fn request(State(app): App, Body(body): Body<AskMoney>) -> Result<Json<Request>, Refused> {
     let ble = body.ble;
     let invitation = ble.then(|| app.daemon.invitation()).transpose()?;
     let addresses = app.daemon.listening().await?;
@@ -62,21 +103,6 @@ pub(super) async fn request(
     Ok(Json(wallet::shown(&request, ble)))
 }
 
-pub(super) async fn read_request(
-    State(app): App,
-    Body(body): Body<Link>,
-) -> Result<Json<Asked>, Refused> {
-    let asked = app.daemon.ask(move |engine, shelf| wallet::read_request(engine, shelf, &body));
-    Ok(Json(asked.await??))
-}
-
-pub(super) async fn withdraw(
-    State(app): App,
-    Body(body): Body<Withdraw>,
-) -> Result<Json<Withdrawn>, Refused> {
-    Ok(Json(carry_out(&app.daemon, wallet::withdraw(&body)?).await?))
-}
-
 impl From<NoBluetooth> for Refused {
     fn from(error: NoBluetooth) -> Self {
         match error {
@@ -86,7 +112,7 @@ impl From<NoBluetooth> for Refused {
     }
 }
 
-pub(super) async fn pay(State(app): App, Body(body): Body<Pay>) -> Result<Json<Paid>, Refused> {
+async fn pay(State(app): App, Body(body): Body<Pay>) -> Result<Json<Paid>, Refused> {
     let now = now();
     let order = app.daemon.ask(move |engine, shelf| wallet::pay(engine, shelf, body, now));
     let (request, order) = order.await??;
@@ -98,16 +124,7 @@ pub(super) async fn pay(State(app): App, Body(body): Body<Pay>) -> Result<Json<P
     Ok(Json(paid))
 }
 
-/// What the other party's camera reads of a payment.
-pub(super) async fn codes(State(app): App, Path(id): Path<String>) -> Result<Json<Codes>, Refused> {
-    let codes = app.daemon.ask(move |engine, shelf| codes::codes(engine, shelf, &id));
-    Ok(Json(codes.await??))
-}
-
-pub(super) async fn read_code(
-    State(app): App,
-    Body(body): Body<Code>,
-) -> Result<Json<Heard>, Refused> {
+async fn read_code(State(app): App, Body(body): Body<Code>) -> Result<Json<Heard>, Refused> {
     let codes = Arc::clone(&app.codes);
     let hearing = app.daemon.ask(move |engine, shelf| {
         let mut reader = codes.lock().unwrap_or_else(PoisonError::into_inner);
@@ -127,24 +144,6 @@ async fn dial_hints(daemon: &Daemon, request: &PaymentRequest) {
             tracing::debug!(%error, "payee not dialled");
         }
     }
-}
-
-pub(super) async fn refund(
-    State(app): App,
-    Body(body): Body<Refund>,
-) -> Result<Json<Signed>, Refused> {
-    Ok(Json(carry_out(&app.daemon, wallet::refund(body)?).await?))
-}
-
-pub(super) async fn close(State(app): App) -> Result<Json<Signed>, Refused> {
-    Ok(Json(carry_out(&app.daemon, wallet::close()).await?))
-}
-
-pub(super) async fn limit(
-    State(app): App,
-    Body(body): Body<Limit>,
-) -> Result<Json<Signed>, Refused> {
-    Ok(Json(carry_out(&app.daemon, wallet::limit(body)?).await?))
 }
 
 /// Has the device do something, and tells what came of it when that is durable.

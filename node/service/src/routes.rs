@@ -1,0 +1,110 @@
+//! What its owner may ask a device, in one table for the daemon and for the page of a phone. A new request is one line here, and
+//! both answer it.
+
+use crate::wallet::Order;
+use crate::{Refusal, codes, wallet};
+use hundi_api::Typed;
+use hundi_engine::Engine;
+use hundi_ledger::replica::Shelf;
+
+/// A device as it is when it is asked.
+pub struct Seen<'a> {
+    /// Its engine.
+    pub engine: &'a Engine,
+    /// What the engine reads.
+    pub shelf: &'a dyn Shelf,
+    /// Unix seconds.
+    pub now: u32,
+    /// What the path names in braces.
+    pub at: &'a str,
+}
+
+/// Answers by looking at a device.
+pub type Look<B, A> = fn(&Seen<'_>, B) -> Result<A, Refusal>;
+
+/// Requests that need more than the engine: each driver has its own ways to other devices.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Own {
+    /// [`wallet::history`], of which a daemon gives parts.
+    History,
+    /// [`wallet::request`], with where the payer finds this device.
+    Request,
+    /// [`wallet::pay`], and looking for the payee.
+    Pay,
+    /// [`codes::Reader::take`], and hearing what that brings.
+    Code,
+}
+
+/// Whoever drives an engine, and takes requests. Each has a path, and says `what` it is for.
+pub trait Driver: Sized {
+    /// `GET`.
+    #[must_use]
+    fn read<A: Typed>(self, path: &str, what: &str, look: Look<(), A>) -> Self;
+
+    /// `POST` that changes nothing.
+    #[must_use]
+    fn find<B: Typed, A: Typed>(self, path: &str, what: &str, look: Look<B, A>) -> Self;
+
+    /// `POST` without a body that has the engine do something.
+    #[must_use]
+    fn act<A: Typed>(self, path: &str, what: &str, order: fn() -> Order<A>) -> Self;
+
+    /// The same with a body.
+    #[must_use]
+    fn change<B: Typed, A: Typed>(self, path: &str, what: &str, order: Look<B, Order<A>>) -> Self;
+
+    /// One that the driver answers in its own way.
+    #[must_use]
+    fn own(self, path: &str, what: &str, which: Own) -> Self;
+}
+
+/// Shows every request to a driver.
+pub fn all<D: Driver>(driver: D) -> D {
+    driver
+        .read("/v1/balance", "What it may promise, and what it has received.", |it, ()| {
+            wallet::balance(it.engine, it.shelf, it.now)
+        })
+        .own("/v1/history", "All payments, or a part of them.", Own::History)
+        .own("/v1/requests", "Ask for money.", Own::Request)
+        .find("/v1/requests/read", "What a request says, before it is paid.", |it, link| {
+            wallet::read_request(it.engine, it.shelf, &link)
+        })
+        .change("/v1/requests/withdraw", "Take back what nobody has paid.", |_, request| {
+            wallet::withdraw(&request)
+        })
+        .own("/v1/payments", "Pay a request.", Own::Pay)
+        .read("/v1/payments/{id}", "What became of a payment.", |it, ()| {
+            wallet::payment(it.engine, it.shelf, it.at)
+        })
+        .read("/v1/payments/{id}/codes", "What the other party's camera reads.", |it, ()| {
+            codes::codes(it.engine, it.shelf, it.at)
+        })
+        .own("/v1/codes", "Take what the camera has read.", Own::Code)
+        .change("/v1/refunds", "Return a payment, or a part of it.", |_, body| wallet::refund(body))
+        .act("/v1/close", "End the newest grant.", wallet::close)
+        .change("/v1/limit", "Ask the bank for another limit.", |_, body| wallet::limit(body))
+}
+
+/// What a path names in place of the braces of a pattern, if it is that pattern's; an empty text if that has none.
+pub fn named<'a>(pattern: &str, path: &'a str) -> Option<&'a str> {
+    let Some((before, name)) = pattern.split_once('{') else {
+        return (pattern == path).then_some("");
+    };
+    let (_, after) = name.split_once('}')?;
+    let named = path.strip_prefix(before)?.strip_suffix(after)?;
+    (!named.is_empty() && !named.contains('/')).then_some(named)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_path_names_one_part() {
+        assert_eq!(named("/v1/close", "/v1/close"), Some(""));
+        assert_eq!(named("/v1/payments/{id}/codes", "/v1/payments/7/codes"), Some("7"));
+        for other in ["/v1/payments/7/codes", "/v1/payments/", "/v1/payments"] {
+            assert_eq!(named("/v1/payments/{id}", other), None);
+        }
+    }
+}
