@@ -4,7 +4,8 @@ import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { ask, beginAgain, brought, stay } from "/page/device.js";
 import { Problem, Scanner } from "/page/codes.js";
 import { forgetListed } from "/page/credited.js";
-import { money, say, switchLanguage } from "/page/words.js";
+import { toNext } from "/page/languages.js";
+import { language, money, say, switchLanguage } from "/page/words.js";
 
 /** Why a device does not answer, and what to do. */
 export function Unusable({ state, detail }) {
@@ -57,7 +58,7 @@ export function Join({ own, invitation, look, redraw }) {
     return true;
   };
   const top = html`<header class="bar"><h1>${bank || "hundi"}</h1>
-    <button class="chip" onClick=${async () => { await switchLanguage(); redraw(); }}>${say("other-language")}</button></header>`;
+    <button class="chip" ...${toNext(language)} onClick=${async () => { await switchLanguage(); redraw(); }} /></header>`;
   const trouble = html`<${Problem} text=${problem} />`;
   if (own.joined && !problem && !secret) {
     return html`<section class="screen">${top}<div class="middle" role="status"><p class="name">${say("joining")}</p><p class="soft">${say("joining-why")}</p></div></section>`;

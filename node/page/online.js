@@ -4,12 +4,11 @@ import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { LogIn } from "/page/account.js";
 import { Problem } from "/page/codes.js";
 import { ask } from "/page/device.js";
+import { sendOnce } from "/page/once.js";
 import { called } from "/page/payment.js";
 import { clock, day, has, money, say } from "/page/words.js";
 
 const KEPT = "online";
-/** Answers that say nothing about the same payment sent before: log in again, try later. */
-const NOT_NOW = [401, 429];
 
 /** Payments that were sent and have no answer. Each is kept with its key, by which it is paid once however often it is sent. */
 export const unanswered = () => JSON.parse(localStorage.getItem(KEPT) ?? "[]");
@@ -51,30 +50,22 @@ const why = ({ code, detail }) => (has(`counter-${code}`) ? say(`counter-${code}
 
 /** Sends it and tells what came of it: `{ paid }`, what is `wrong` with it, or nothing where nobody knows yet. */
 async function send(payment) {
-  const isRepeated = unanswered().some((it) => it.key === payment.key);
+  const kept = unanswered().find((it) => it.key === payment.key);
   let login;
   try {
     login = await ask("/v1/logins/device", {});
   } catch (refused) {
-    if (isRepeated) return { problem: refused.status ? why(refused) : "" };
+    if (kept) return { problem: refused.status ? why(refused) : "" };
     return { wrong: refused.status ? why(refused) : say("not-reached"), isBarred: refused.code === "no-login" };
   }
-  try {
-    save([...others(payment), payment]);
-  } catch {
-    // What cannot be kept could not be asked for again.
-    return { wrong: say("device-full") };
-  }
-  try {
-    const { at, to_name: name } = await ask("/v1/counter/payments", { token: login.token, key: payment.key, order: payment.order });
-    save(others(payment));
-    return { paid: { ...payment, order: undefined, name, time: at, state: "settled" } };
-  } catch (refused) {
-    const isClear = refused.status >= 400 && refused.status < 500 && !(isRepeated && NOT_NOW.includes(refused.status));
-    if (!isClear) return {};
-    save(others(payment));
-    return { wrong: why(refused) };
-  }
+  const keep = (sent) => save([...others(payment), ...(sent ? [sent] : [])]);
+  const order = ({ key, order }) => ask("/v1/counter/payments", { token: login.token, key, order });
+  // What cannot be kept could not be asked for again.
+  const { done, refused, isClear, isFull } = await sendOnce({ kept, fresh: payment, keep, send: order }).catch(() => ({ isFull: true }));
+  if (isFull) return { wrong: say("device-full") };
+  if (refused) return isClear ? { wrong: why(refused) } : {};
+  keep(undefined);
+  return { paid: { ...payment, order: undefined, name: done.to_name, time: done.at, state: "settled" } };
 }
 
 /** One such payment: it `begins` now, has no answer yet, or was made. */

@@ -7,7 +7,8 @@ import { called, findable, isPayment, isUrgent, sureness, takings, waitsForPayee
 import { draft, isOfBank, unanswered, useAccount } from "/page/online.js";
 import { isFull, keep, ownName, people } from "/page/people.js";
 import { begin, end, openSale, putAway, takeBack } from "/page/sale.js";
-import { clock, date, day, decimals, money, readSum, say, sign, speakAloud, switchLanguage, typing, weekday } from "/page/words.js";
+import { toNext } from "/page/languages.js";
+import { clock, date, day, decimals, language, money, readSum, say, sign, speakAloud, switchLanguage, typing, weekday } from "/page/words.js";
 
 /** For how long a code on the wall can be paid, seconds. */
 const POSTER_S = 365 * 86_400;
@@ -96,7 +97,7 @@ export function Home({ own, balance, payments, credits, go, look }) {
   const limit = own?.frozen || balance.barred ? say("stopped") : expiry ? say("limit", { sum: money(left, currency), day: weekday(expiry) }) : say("no-limit");
   return html`<section class="screen">
     <header class="bar">
-      <button class="chip" lang="hi" onClick=${async () => { await switchLanguage(); look(); }}>${say("other-language")}</button>
+      <button class="chip" ...${toNext(language)} onClick=${async () => { await switchLanguage(); look(); }} />
       ${own?.digits ? html`<button class="chip" onClick=${() => go("Digits")}>${say("your-bank")} ${own.digits}</button>` : html`<button class="chip" onClick=${() => go("Limit")}>${limit}</button>`}
     </header>
     <div class="middle">

@@ -1,6 +1,7 @@
 // What people read: words from a file for each language, sums and dates as they are written there.
 
-const LANGUAGES = ["en", "hi"];
+import { LANGUAGES, TAGS, after, fill } from "/page/languages.js";
+
 const CHOSEN = "language";
 
 let words = {};
@@ -8,15 +9,15 @@ export let language = "en";
 
 /** Loads the language that was chosen, or the browser's. */
 export async function speak(wanted = localStorage.getItem(CHOSEN)) {
-  const known = [wanted, ...navigator.languages.map((it) => it.slice(0, 2))];
-  language = known.find((it) => LANGUAGES.includes(it)) ?? "en";
+  const known = [wanted, ...navigator.languages.map((it) => it.split("-")[0])];
+  language = known.find((it) => TAGS.includes(it)) ?? "en";
   words = await (await fetch(`/page/words/${language}.json`)).json();
   document.documentElement.lang = language;
 }
 
 /** Switches to the next language, for good. */
 export async function switchLanguage() {
-  const next = LANGUAGES[(LANGUAGES.indexOf(language) + 1) % LANGUAGES.length];
+  const next = after(language);
   localStorage.setItem(CHOSEN, next);
   await speak(next);
 }
@@ -25,16 +26,12 @@ export async function switchLanguage() {
 export const has = (name) => name in words;
 
 /** A text, with its parts put in. */
-export function say(name, parts = {}) {
-  const text = words[name] ?? name;
-  return text.replace(/\{(\w+)\}/g, (_, part) => parts[part] ?? "");
-}
+export const say = (name, parts) => fill(words[name] ?? name, parts);
 
 /** Why something was refused: in the reader's language where that has words for it. */
 export const told = (code, detail) => (has(`refused-${code}`) ? say(`refused-${code}`) : detail);
 
-// Rupees are grouped as in India in every language.
-const locale = () => (language === "hi" ? "hi-IN-u-nu-latn" : "en-IN");
+const locale = () => LANGUAGES[language].locale;
 
 /** How many decimals people write. */
 export function decimals(currency) {

@@ -15,6 +15,7 @@ pub mod device;
 pub mod disk;
 pub mod home;
 pub mod manual;
+pub mod pages;
 pub mod qr;
 pub mod serve;
 pub mod store;

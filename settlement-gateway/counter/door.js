@@ -4,7 +4,7 @@ import { html, useState } from "/page/vendor/preact.js";
 import { ask, enter, hasWallet } from "/counter/api.js";
 import { Do, Field, Password, Problem, Screen } from "/counter/parts.js";
 import { logIn, Offer } from "/counter/passkeys.js";
-import { say, told } from "/counter/words.js";
+import { otherLanguage, say, told } from "/counter/words.js";
 
 /** Shorter passwords are refused. */
 const PASSWORD_MIN = 10;
@@ -39,7 +39,7 @@ export function Login({ why, inside, spoken }) {
     inside();
   };
   const below = (go) => html`<${Offer}><button type="button" onClick=${() => go(by(logIn))}>${say("passkey-log-in")}</button></${Offer}><a class="button" href="#/join">${say("join")}</a>
-    <button type="button" class="quiet" onClick=${spoken}>${say("other-language")}</button>`;
+    <button type="button" class="quiet" onClick=${spoken} ...${otherLanguage()} />`;
   return html`<${Door} title=${say("log-in")} back=${hasWallet() ? "/" : null} why=${why} button=${say("log-in")} send=${by(() => ask("/v1/logins", { phone, password }))} below=${below}>
     <${Phone} kind="username" value=${phone} change=${setPhone} /><${Password} kind="current-password" value=${password} change=${setPassword} />
     <p class="soft">${say("forgotten")}</p></${Door}>`;

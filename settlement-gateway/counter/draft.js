@@ -1,14 +1,8 @@
-// What somebody has typed, by the address of its screen: it outlives errors, a new login and a reload, in this tab.
+// What somebody has typed, by the address of its screen.
 
-const DRAFTS = "counter.drafts";
+import { draftsAt } from "/login/drafts.js";
 
-const all = () => JSON.parse(sessionStorage.getItem(DRAFTS) ?? "{}");
-const keep = (drafts) => sessionStorage.setItem(DRAFTS, JSON.stringify(drafts));
-
-export const draft = (name) => all()[name];
-export const keepDraft = (name, form) => keep({ ...all(), [name]: form });
-export const forgetDraft = (name) => keepDraft(name, undefined);
-export const forgetDrafts = () => sessionStorage.removeItem(DRAFTS);
+export const { useDraft, all, forgetDraft, forgetDrafts } = draftsAt("counter.drafts");
 
 /** Screens whose deed was sent: those that have an answer, or those that have none. */
 export const sent = (isDone) => Object.entries(all()).filter(([, form]) => form.sent && Boolean(form.done) === isDone).map(([name]) => name);

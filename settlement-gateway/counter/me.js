@@ -6,7 +6,7 @@ import { Guardian, mostOf } from "/counter/care.js";
 import { useData, useMe } from "/counter/data.js";
 import { given, Problem, Screen } from "/counter/parts.js";
 import { Offer } from "/counter/passkeys.js";
-import { money, say } from "/counter/words.js";
+import { money, otherLanguage, say } from "/counter/words.js";
 
 const Fact = ({ name, children }) => html`<div><dt>${say(name)}</dt><dd>${children}</dd></div>`;
 
@@ -28,5 +28,5 @@ export function Me({ me: first, left, spoken }) {
     <a class="more" href="#/contacts">${say("contacts")}</a>
     ${me.phone && html`<${Offer}><a class="more" href="#/passkeys">${say("passkeys")}</a></${Offer}>`}<${Problem} text=${problem} />
     <div class="actions"><p class="soft middle">${say("log-out-why")}</p><button onClick=${out}>${say("log-out")}</button>
-      <button class="quiet" onClick=${spoken}>${say("other-language")}</button></div></${Screen}>`;
+      <button class="quiet" onClick=${spoken} ...${otherLanguage()} /></div></${Screen}>`;
 }

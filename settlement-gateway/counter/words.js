@@ -1,5 +1,6 @@
 // What people read: the texts of one file, sums as the wallet's page writes them, and times as the bank's clock shows them.
 
+import { LANGUAGES, fill, toNext } from "/page/languages.js";
 import { language, money, speak as speakPage, switchLanguage as switchPage } from "/page/words.js";
 
 export { decimals, money, readSum, sentence } from "/page/words.js";
@@ -16,7 +17,7 @@ export function setZone(name) {
   }
 }
 
-const written = (at, parts, timeZone = zone) => new Intl.DateTimeFormat(language === "hi" ? "hi-IN-u-nu-latn" : "en-IN", { timeZone, ...parts }).format(at);
+const written = (at, parts, timeZone = zone) => new Intl.DateTimeFormat(LANGUAGES[language].locale, { timeZone, ...parts }).format(at);
 const [CLOCK, DAY] = [{ hour: "numeric", minute: "2-digit" }, { weekday: "long", day: "numeric", month: "long" }];
 
 export const clock = (seconds) => written(seconds * 1000, CLOCK);
@@ -47,7 +48,10 @@ export async function switchLanguage() {
 }
 
 /** A text, with its parts put in. */
-export const say = (name, parts = {}) => (words[name] ?? name).replace(/\{(\w+)\}/g, (_, part) => parts[part] ?? "");
+export const say = (name, parts) => fill(words[name] ?? name, parts);
+
+/** What a button for the next language has. */
+export const otherLanguage = () => toNext(language);
 
 /** Why something was refused: in the reader's language where that has words for it. */
 export const told = ({ code, message }) => words[`refused-${code}`] ?? message;

@@ -2,8 +2,7 @@
 
 import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { at } from "/desk/address.js";
-import { read, useData } from "/desk/data.js";
-import { useDraft } from "/desk/draft.js";
+import { read, useData, useDraft } from "/desk/data.js";
 import { Currencies, Day, Filter, Press } from "/desk/filter.js";
 import { request } from "/desk/kinds.js";
 import { Moment, Problem, given } from "/desk/parts.js";
@@ -94,7 +93,7 @@ function Closing({ last, currency, me }) {
   if (open.length === 0) return html`<p class="soft">${say("all-closed", { day: weekday(last) })}</p>`;
   return html`<p><b>${sayMany("closes", open.length, { first: weekday(open[0].date), last: weekday(last) })}</b> ${isMore && say("closes-earlier")} ${say("closes-why")}</p>
     <${DayTable} label=${say("deed-days-close")} days=${open} currency=${currency} />
-    <${Sending} kind="days-close" draft=${draft} write=${() => request("days-close", { date: last })} done=${setDeed} me=${me} />`;
+    <${Sending} kind="days-close" draft=${draft} asks=${request("days-close", { date: last })} done=${setDeed} me=${me} />`;
 }
 
 export function Days({ place, me }) {

@@ -1,10 +1,10 @@
 // The form of any deed: what it is about, its fields, and what became of it.
 
 import { html, useRef, useState } from "/page/vendor/preact.js";
+import { newKey } from "/page/once.js";
 import { at } from "/desk/address.js";
-import { useData } from "/desk/data.js";
+import { useData, useDraft } from "/desk/data.js";
 import { doubt } from "/desk/doubts.js";
-import { useDraft } from "/desk/draft.js";
 import { Parts } from "/desk/facts.js";
 import { Field, Wrong, beginning, isSum, sumOf, valueOf } from "/desk/fields.js";
 import { fieldsOf, refers } from "/desk/forms.js";
@@ -17,9 +17,6 @@ import { Result } from "/desk/result.js";
 import { Sending } from "/desk/send.js";
 import { TwinInForm, useTwin } from "/desk/slips.js";
 import { has, money, say } from "/desk/words.js";
-
-/** A number of our own, 32 hexadecimal digits. */
-const reference = () => Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, "0")).join("");
 
 /** What an address names: begins a field if there is one of that name, and is given otherwise. */
 function sort(query, names) {
@@ -59,29 +56,29 @@ export function DeedForm({ kind, query, me }) {
   const currency = owner?.currency ?? typed.currency;
   const sums = Object.fromEntries(names.filter(isSum).map((name) => [name, sumOf(typed[name], currency)]));
   const doubted = doubt(kind, sums, currency, { owner, last, held: device?.standing?.limit_minor });
-  const write = () => {
-    const [parts, found] = [{ ...given }, {}];
-    for (const name of names) {
-      try {
-        parts[name] = valueOf(name, typed[name], currency);
-      } catch (refused) {
-        if (!(refused instanceof Wrong)) throw refused;
-        found[name] = refused.message;
-      }
+  const [parts, wrongs] = [{ ...given }, {}];
+  for (const name of names) {
+    try {
+      parts[name] = valueOf(name, typed[name], currency);
+    } catch (refused) {
+      if (!(refused instanceof Wrong)) throw refused;
+      wrongs[name] = refused.message;
     }
+  }
+  const write = () => {
+    const found = { ...wrongs };
     if (doubted && typed.looked !== doubted.minor) found.looked = say("look-first");
     if (twin && typed.twin !== twin.id) found.twin = say("same-slip-first");
     setWrong(found);
     const [first] = Object.keys(found);
     if (first) fields.current.querySelector(`#field-${first}`)?.focus();
-    if (refers(kind)) parts.reference = reference();
-    return !first && request(kind, parts);
+    return !first && request(kind, refers(kind) ? { ...parts, reference: newKey() } : parts);
   };
   return html`<div class="beside"><div>
       <${Problem} text=${missing?.message} />
       ${has(`about-${kind}`) && html`<p class="soft">${say(`about-${kind}`)}</p>`}
       <${Parts} kind=${kind} parts=${named} owner=${owner} />
-      <${Sending} kind=${kind} draft=${draft} write=${write} done=${setDeed} me=${me} sums=${sums} currency=${currency}>
+      <${Sending} kind=${kind} draft=${draft} asks=${request(kind, parts)} write=${write} done=${setDeed} me=${me} sums=${sums} currency=${currency}>
         <div ref=${fields}>${names.map((name) => html`<${Field} key=${name} name=${name} kind=${kind} value=${typed[name]} wrong=${wrong[name]}
             currency=${currency} currencies=${currencies} change=${(it) => { setWrong({ ...wrong, [name]: undefined }); type({ [name]: it }); }} />`)}
           ${doubted && html`<${SecondLook} doubted=${doubted} currency=${currency} looked=${typed.looked} wrong=${wrong.looked} type=${type} />`}

@@ -34,26 +34,3 @@ export function understand({ path, body }) {
 
 /** Whether a deed has moved what it names, or still may. */
 export const hasMoved = ({ state }) => state !== "refused" && state !== "declined";
-
-/** What each role may do alone; the gateway decides, this says it before somebody asks. */
-const SUPPORT = /^(accounts|entries-take|invitations.*|freezes|devices-label|holders-(decline|end))$/;
-const ADMIN = /^(staff|clearings|resume|reach|dial|accounts-export)/;
-/** What two people do together, whatever their roles. */
-const TOGETHER = /^(cases-close|staff|staff-link|resume)$/;
-
-const isAllowed = (role, kind, parts) =>
-  role === "admin" || (SUPPORT.test(kind) ? !(parts.fund_minor || (kind === "invitations" && parts.account)) || role === "reviewer" : role === "reviewer" && !ADMIN.test(kind));
-
-/** Why a deed will wait for a colleague: `role`, `always`, or `sum`; nothing if it will not. */
-export function waitsFor(me, kind, parts, units) {
-  if (TOGETHER.test(kind)) return "always";
-  if (!isAllowed(me.role, kind, parts)) return "role";
-  const most = Math.max(0, ...["amount_minor", "limit_minor", "fund_minor", "guarantee_minor"].map((name) => parts[name] ?? 0));
-  return most > me.second_person_above * units ? "sum" : "";
-}
-
-/** Whether this member of staff may decide about a colleague's deed. */
-export function mayDecide(me, deed) {
-  const { kind, parts } = understand(deed);
-  return deed.state === "waits" && deed.by !== me.login && isAllowed(me.role, kind, parts);
-}

@@ -4,7 +4,7 @@ import { html, useMemo } from "/page/vendor/preact.js";
 import encodeQR from "/page/vendor/qr.js";
 import { Exact } from "/desk/parts.js";
 import { clock, longDay } from "/desk/when.js";
-import { say } from "/desk/words.js";
+import { onPhones, say } from "/desk/words.js";
 
 function Code({ text, name }) {
   const [size, path] = useMemo(() => {
@@ -16,7 +16,9 @@ function Code({ text, name }) {
 }
 
 /** Steps stand in the languages that guests read. */
-const steps = (language) => html`<ol lang=${language}>${[1, 2, 3].map((step) => html`<li>${say(`paper-${language}-${step}`)}</li>`)}</ol>`;
+const steps = () => onPhones("paper-1").map(({ language }, at) =>
+  html`<ol lang=${language}>${[1, 2, 3].map((step) => html`<li>${onPhones(`paper-${step}`)[at].text}</li>`)}</ol>`);
+const inAll = (name) => onPhones(name).map(({ language, text }) => html`<p lang=${language}>${text}</p>`);
 
 /** The link by which a customer chooses a password, for whoever stands at the counter. */
 export function LinkPaper({ name, bank, ends, url }) {
@@ -24,7 +26,7 @@ export function LinkPaper({ name, bank, ends, url }) {
     <article class="paper">
       <h2>${name}</h2><p>${bank}</p>
       <${Code} text=${url} name=${say("paper-code")} />
-      <p>${say("holder-link-scan")}</p><p lang="hi">${say("holder-link-scan-hi")}</p>
+      ${inAll("paper-password")}
       <p><b>${say("paper-until", { time: `${longDay(ends)}, ${clock(ends)}` })}</b></p>
       <p class="small"><${Exact} text=${url} copies /></p>
     </article>`;
@@ -35,9 +37,9 @@ export function Paper({ invitation, bank, url }) {
     <article class="paper">
       <h2>${invitation.name}</h2><p>${bank}</p>
       <${Code} text=${url} name=${say("paper-code")} />
-      ${steps("en")}${steps("hi")}
+      ${steps()}
       <p><b>${say("paper-until", { time: `${longDay(invitation.expires)}, ${clock(invitation.expires)}` })}</b></p>
-      <p>${say("paper-keep-en")}</p><p lang="hi">${say("paper-keep-hi")}</p>
+      ${inAll("paper-keep")}
       <p class="small"><${Exact} text=${url} /></p>
     </article>`;
 }

@@ -1,7 +1,7 @@
 // What the phones show of a payment that came to nothing, word for word, and what that means for whoever reads it there.
 
 import { html } from "/page/vendor/preact.js";
-import { has, onPhones, say } from "/desk/words.js";
+import { onPhones, say } from "/desk/words.js";
 
 /** A word of the gateway's as phones spell it: `rejected_late` is `RejectedLate`. */
 const spelled = (word) => word.replace(/(?:^|_)(\w)/g, (_, letter) => letter.toUpperCase());
@@ -11,8 +11,8 @@ export function OnPhones({ entry: { verdict, outcome } }) {
   const why = verdict ?? spelled(outcome ?? "");
   const shown = onPhones(`why-${why}`);
   const part = ({ language, text }) => {
-    const means = `means-${language}-${why}`;
-    return html`<div lang=${language}><p><b>“${text}”</b></p>${has(means) && html`<p>${say(means)}</p>`}</div>`;
+    const means = onPhones(`means-${why}`).find((it) => it.language === language);
+    return html`<div lang=${language}><p><b>“${text}”</b></p>${means && html`<p>${means.text}</p>`}</div>`;
   };
   return shown.length > 0 && html`<section class="card"><h2>${say("phones-show")}</h2>${shown.map(part)}</section>`;
 }

@@ -1,6 +1,7 @@
 // What moved on an account, on the screen and as a file, for a month, a year or any days.
 
 import { html, useState } from "/page/vendor/preact.js";
+import { TAGS } from "/page/languages.js";
 import { at } from "/desk/address.js";
 import { save } from "/desk/api.js";
 import { useData } from "/desk/data.js";
@@ -9,10 +10,10 @@ import { Facts, Problem, given } from "/desk/parts.js";
 import { refine } from "/desk/route.js";
 import { Table } from "/desk/table.js";
 import { addDays, month, shortDay, today } from "/desk/when.js";
-import { change, money, say } from "/desk/words.js";
+import { change, languageName, money, say } from "/desk/words.js";
 
 /** A document has a language; tables are for programs. */
-const FORMATS = [["pdf"], ["pdf", "hi"], ["xlsx"], ["csv"], ["xml"]];
+const FORMATS = [["pdf"], ...TAGS.slice(1).map((tag) => ["pdf", tag]), ["xlsx"], ["csv"], ["xml"]];
 const [MONTHS, YEARS] = [24, 5];
 /** More than that is no list that anybody reads. */
 const LINES_MAX = 1000;
@@ -57,7 +58,7 @@ export function Statement({ owner, place }) {
   };
   const options = [["days", say("any-days")], ...months.map((it) => [it, month(`${it}-01`)]), ...years.map((it) => [it, say("year", { year: it })])];
   const lastWeek = () => `${addDays(today(), -6)}_${today()}`;
-  const button = ([format, language]) => html`<button type="button" aria-disabled=${saving === format + language} onClick=${() => keep(format, language)}>${say(["format", format, language].filter(Boolean).join("-"))}</button>`;
+  const button = ([format, language]) => html`<button type="button" aria-disabled=${saving === format + language} onClick=${() => keep(format, language)}>${language ? say("format-pdf-in", { language: languageName(language) }) : say(`format-${format}`)}</button>`;
   return html`<${Filter}>
       <${Choose} label=${say("period")} value=${isDays ? "days" : period} options=${options} change=${(it) => choose(it === "days" ? lastWeek() : it)} />
       ${isDays && html`<${Days} period=${period} choose=${choose} />`}

@@ -3,7 +3,7 @@
 import { html, useState } from "/page/vendor/preact.js";
 import { at } from "/desk/address.js";
 import { ask } from "/desk/api.js";
-import { useDraft } from "/desk/draft.js";
+import { useDraft } from "/desk/data.js";
 import { request } from "/desk/kinds.js";
 import { Problem } from "/desk/parts.js";
 import { Result } from "/desk/result.js";
@@ -32,5 +32,5 @@ export function TakeFile({ kind, me, children: draw }) {
     <div class="field"><label for="field-file">${say("field-file")}</label><input id="field-file" type="file" onChange=${read} /></div>
     <${Problem} text=${problem} />
     ${found && html`${draw(found)}
-      <${Sending} kind=${kind} draft=${draft} write=${() => request(kind, { file: found.file })} done=${setDeed} me=${me} />`}</section>`;
+      <${Sending} kind=${kind} draft=${draft} asks=${request(kind, { file: found.file })} done=${setDeed} me=${me} />`}</section>`;
 }

@@ -2,7 +2,6 @@
 
 import { at, to } from "/desk/address.js";
 import { useData } from "/desk/data.js";
-import { mayDecide } from "/desk/kinds.js";
 import { now } from "/desk/when.js";
 
 const EVERY_MS = 10_000;
@@ -29,7 +28,7 @@ export function useTasks(me) {
   return [
     { name: "applications", screen: "applications", href: to(["applications"]), count: holders.data?.holders.length },
     { name: "guests", screen: "invitations", href: to(["invitations"]), count: guests.data?.invitations.filter(isGuest).length },
-    { name: "deeds", screen: "deeds", href: to(["deeds"], { state: "waits" }), count: deeds.data?.deeds.filter((it) => mayDecide(me, it)).length },
+    { name: "deeds", screen: "deeds", href: to(["deeds"], { state: "waits" }), count: deeds.data?.deeds.filter((it) => it.yours).length },
     { name: "unclear", screen: "deeds", href: to(["deeds"], { state: "unclear" }), count: unclear.data?.deeds.length },
     { name: "limits", screen: "limits", href: to(["limits"]), count: limits.data?.limits.filter(asks).length },
     { name: "reviews", screen: "reviews", href: to(["reviews"]), count: reviews.data?.cases.filter(isDue).length },

@@ -1,14 +1,12 @@
 // What the staff reads: the texts of one file, and sums that cannot be misread.
 
+import { TAGS, fill } from "/page/languages.js";
 import { decimals, speak as speakPage } from "/page/words.js";
 
 export { decimals, readSum, sentence } from "/page/words.js";
 
 /** The language of the desk, and how it writes numbers: rupees are grouped as in India. */
 const [LANGUAGE, LOCALE] = ["en", "en-IN"];
-
-/** The languages of the phones: callers read them aloud. */
-const ON_PHONES = ["en", "hi"];
 
 let words = {};
 let phones = [];
@@ -17,18 +15,21 @@ const load = async (file) => (await fetch(file)).json();
 
 /** Loads the texts, and those of the wallet's page, which says what is wrong with a sum. */
 export async function speak() {
-  const ofPhones = ON_PHONES.map(async (language) => ({ language, words: await load(`/page/words/${language}.json`) }));
+  const ofPhones = TAGS.map(async (language) => ({ language, words: await load(`/page/words/${language}.json`) }));
   [words, phones] = await Promise.all([load(`/desk/words/${LANGUAGE}.json`), Promise.all(ofPhones), speakPage(LANGUAGE)]);
 }
 
-/** What phones show under that name, in each of their languages. */
+/** What customers read under that name, on their phones or on paper, in each of their languages. */
 export const onPhones = (name) => phones.filter(({ words }) => name in words).map(({ language, words }) => ({ language, text: words[name] }));
 
 /** Whether there is a text for it. */
 export const has = (name) => name in words;
 
 /** A text, with its parts put in. */
-export const say = (name, parts = {}) => (words[name] ?? name).replace(/\{(\w+)\}/g, (_, part) => parts[part] ?? "");
+export const say = (name, parts) => fill(words[name] ?? name, parts);
+
+/** What the staff calls a language. */
+export const languageName = (tag) => new Intl.DisplayNames(LANGUAGE, { type: "language" }).of(tag);
 
 /** A text about so many: there is one for one, and one for others. */
 export const sayMany = (name, count, parts = {}) =>

@@ -7,7 +7,6 @@
 
 mod backup;
 pub(crate) mod desk;
-mod door;
 mod entries;
 pub(crate) mod health;
 pub(crate) mod request;
@@ -45,7 +44,7 @@ pub(crate) fn router(shared: Arc<Service>) -> Router {
     let entries = Routes::open()
         .post("/v1/entries", "Hand in a file of items: a verdict for each.", entries::submit)
         .behind(|all| all.layer(DefaultBodyLimit::max(SUBMIT_BYTES_MAX)).route_layer(admit));
-    let guarded = door::routes()
+    let guarded = crate::door::for_staff(&shared)
         .get("/v1/accounts/{id}/statements/{file}", "A statement, as a file.", statements::file)
         .get("/v1/backup", "The books and the register, as a file to keep.", backup::backup)
         .post("/v1/logins/end", "Log out.", logins::log_out)

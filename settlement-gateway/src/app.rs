@@ -18,6 +18,7 @@ use crate::rebuild::{UNPACKED, has_books, unnamed};
 use crate::register::{Register, if_migrated, recoveries};
 use crate::renewal::Renewer;
 use crate::service::access::Access;
+use crate::service::customer::memory::Counter;
 use crate::service::desk::Desk;
 use crate::service::{Service, books};
 use crate::store::{self, JournalStore, Place, StoreError, original};
@@ -302,6 +303,7 @@ pub async fn build(config: Config) -> Result<Application, BuildError> {
     let name = network.bank(number).map(|bank| bank.name.to_string()).unwrap_or_default();
     let people_url = people.as_ref().map(|(_, url, _)| url.clone());
     let shared = Arc::new(Service {
+        counter: Counter::new(journal.is_shared()),
         bank,
         daemon,
         journal,

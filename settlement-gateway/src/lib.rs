@@ -12,6 +12,7 @@ pub mod backup;
 pub mod bank;
 mod clock;
 pub mod config;
+mod door;
 mod gate;
 pub mod keys;
 mod limits;

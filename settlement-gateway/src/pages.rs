@@ -6,80 +6,53 @@ use axum::extract::Path;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use hundi_node::pages::{Page, kind};
+use include_dir::include_dir;
 
-/// The files of a folder beside `src`: name and bytes.
-macro_rules! embedded {
-    ($folder:literal: $($name:literal),* $(,)?) => {
-        &[$((
-            $name,
-            include_bytes!(concat!(env!("CARGO_MANIFEST_DIR"), "/", $folder, "/", $name)) as &[u8],
-        )),*]
-    };
-}
-pub(crate) use embedded;
+pub(crate) static DESK: Page = Page(include_dir!("$CARGO_MANIFEST_DIR/desk"));
+pub(crate) static COUNTER: Page = Page(include_dir!("$CARGO_MANIFEST_DIR/counter"));
+/// What both have: how a browser logs in, asks and keeps what was typed.
+static LOGIN: Page = Page(include_dir!("$CARGO_MANIFEST_DIR/login"));
 
-/// A page: what its files are called, and what is in them.
-pub(crate) type Files = &'static [(&'static str, &'static [u8])];
-
-/// How a browser logs in, on both pages.
-const LOGIN: Files = embedded!["login": "gateway.js", "passkeys.js"];
-
-/// The routes to it.
-pub(crate) fn login<S: Clone + Send + Sync + 'static>() -> Router<S> {
-    let file = |Path(name): Path<String>| async move { find(LOGIN, &name) };
-    Router::new().route("/login/{*name}", get(file))
+/// The routes of a page with a login at that address, which are no part of an API.
+pub(crate) fn routes<S: Clone + Send + Sync + 'static>(at: &str, page: &'static Page) -> Router<S> {
+    let index = Router::new().route(at, get(async move || find(page, "index.html")));
+    index.merge(files(at, page)).merge(files("/login", &LOGIN))
 }
 
-/// What a file is to a browser.
-pub(crate) fn kind(name: &str) -> &'static str {
-    match name.rsplit_once('.').map_or("", |(_, ending)| ending) {
-        "html" => "text/html; charset=utf-8",
-        "css" => "text/css; charset=utf-8",
-        "js" => "text/javascript; charset=utf-8",
-        "json" => "application/json",
-        "webmanifest" => "application/manifest+json",
-        "svg" => "image/svg+xml",
-        "png" => "image/png",
-        "wasm" => "application/wasm",
-        _ => "application/octet-stream",
-    }
+/// Those of its files alone.
+pub(crate) fn files<S: Clone + Send + Sync + 'static>(at: &str, page: &'static Page) -> Router<S> {
+    let file = async move |Path(name): Path<String>| find(page, &name);
+    Router::new().route(&format!("{at}/{{*name}}"), get(file))
 }
 
-/// A file of a page.
-pub(crate) fn find(files: Files, name: &str) -> Result<Response, Problem> {
-    let found = files.iter().find(|(file, _)| *file == name);
-    let (_, bytes) = found.ok_or_else(|| Problem::not_found("the page has no such file"))?;
-    Ok(([(header::CONTENT_TYPE, kind(name)), (header::CACHE_CONTROL, "no-cache")], *bytes)
-        .into_response())
+fn find(page: &'static Page, name: &str) -> Result<Response, Problem> {
+    let bytes = page.file(name).ok_or_else(|| Problem::not_found("the page has no such file"))?;
+    let told = [(header::CONTENT_TYPE, kind(name)), (header::CACHE_CONTROL, "no-cache")];
+    Ok((told, bytes).into_response())
 }
 
 #[cfg(test)]
-pub(crate) mod tests {
+mod tests {
     use super::*;
-    use std::collections::BTreeSet;
-    use std::path::Path;
-
-    fn names(folder: &Path, below: &str, found: &mut BTreeSet<String>) {
-        for entry in std::fs::read_dir(folder).unwrap() {
-            let path = entry.unwrap().path();
-            let name = format!("{below}{}", path.file_name().unwrap().to_str().unwrap());
-            if path.is_dir() {
-                names(&path, &format!("{name}/"), found);
-            } else {
-                found.insert(name);
-            }
-        }
-    }
+    use hundi_node::pages::WALLET;
+    use hundi_statement::Language;
 
     #[test]
-    fn every_file_for_logins_is_served() {
-        check("login", LOGIN);
-    }
-
-    /// Every file of a folder is served, and no other.
-    pub(crate) fn check(folder: &str, files: Files) {
-        let mut found = BTreeSet::new();
-        names(&Path::new(env!("CARGO_MANIFEST_DIR")).join(folder), "", &mut found);
-        assert_eq!(found, files.iter().map(|(name, _)| (*name).to_owned()).collect());
+    fn every_language_has_all_words_on_every_page_and_paper() {
+        let list = String::from_utf8_lossy(WALLET.file("languages.js").unwrap());
+        let listed = list.lines().filter_map(|line| Some(line.split_once(": { name:")?.0.trim()));
+        let mut listed: Vec<&str> = listed.collect();
+        listed[1..].sort_unstable();
+        for page in [&WALLET, &COUNTER] {
+            let languages = page.languages();
+            assert_eq!(languages.iter().map(|(tag, _)| *tag).collect::<Vec<_>>(), listed);
+            for (tag, words) in &languages[1..] {
+                let english = languages[0].1.keys();
+                let missing: Vec<_> = english.filter(|name| !words.contains_key(*name)).collect();
+                assert!(missing.is_empty(), "{tag}: {missing:?}");
+                assert_ne!(Language::of(tag), Language::En, "statements lack {tag}");
+            }
+        }
     }
 }

@@ -2,15 +2,14 @@
 //! the operator's API. Nobody needs a token here, and nobody can do more than any phone can.
 
 mod account;
-mod codes;
 mod counter;
 mod files;
 mod join;
-mod moved;
 
 pub use files::{Page, PageError};
 
 use crate::monitor::Monitor;
+use crate::passkeys::Passkeys;
 use crate::problem::Problem;
 use crate::service::Service;
 use axum::extract::ws::{Message, WebSocket, WebSocketUpgrade};
@@ -50,7 +49,7 @@ pub(crate) struct People {
     pub(crate) origin: String,
     pub(crate) page: Page,
     sockets: Arc<Semaphore>,
-    counter: counter::Counter,
+    passkeys: Passkeys,
 }
 
 type Here = State<Arc<People>>;
@@ -58,8 +57,8 @@ type Here = State<Arc<People>>;
 impl People {
     pub(crate) fn new(app: Arc<Service>, network: Network, origin: String, page: Page) -> Self {
         let sockets = Arc::new(Semaphore::new(SOCKETS_MAX));
-        let counter = counter::Counter::new(app.journal.is_shared(), &origin);
-        Self { app, network, origin, page, sockets, counter }
+        let passkeys = Passkeys::new(&origin, "people_url");
+        Self { app, network, origin, page, sockets, passkeys }
     }
 }
 
@@ -70,7 +69,7 @@ pub(crate) fn router(people: Arc<People>) -> Router {
         .route("/v1/account", post(account::account))
         .route("/v1/account/lost", post(account::lost))
         .route("/v1/account/contacts", post(account::contacts))
-        .route("/v1/account/withdrawn", post(codes::withdraw))
+        .route("/v1/account/withdrawn", post(account::withdrawn))
         .route_layer(middleware::from_fn_with_state(
             Arc::clone(&people.app.monitor),
             store_answers,

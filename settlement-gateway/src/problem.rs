@@ -104,6 +104,16 @@ impl Problem {
         Self::new(StatusCode::FORBIDDEN, detail)
     }
 
+    /// It can be read, and contradicts what was asked for before.
+    pub(crate) fn unprocessable(detail: impl ToString) -> Self {
+        Self::new(StatusCode::UNPROCESSABLE_ENTITY, detail)
+    }
+
+    /// Somebody has asked too often, and has to wait so long.
+    pub(crate) fn too_many(detail: impl ToString, wait: Duration) -> Self {
+        Self::new(StatusCode::TOO_MANY_REQUESTS, detail).because("too-many").after(wait)
+    }
+
     /// More than one request may bring.
     pub(crate) fn too_large(detail: impl ToString) -> Self {
         Self::new(StatusCode::PAYLOAD_TOO_LARGE, detail)

@@ -8,10 +8,11 @@ pub(crate) mod asker;
 mod audit;
 pub(crate) mod books;
 mod cases;
-pub(crate) mod cash;
+mod cash;
 mod clearings;
 pub(crate) mod command;
-pub(crate) mod corrections;
+mod corrections;
+pub(crate) mod customer;
 mod day_totals;
 pub(crate) mod days;
 mod deeds;
@@ -26,15 +27,18 @@ mod judge;
 mod kept;
 mod limits;
 pub(crate) mod logins;
+mod money;
+pub(crate) mod moved;
 pub(crate) mod noted;
-pub(crate) mod online;
+mod online;
 mod payments;
 mod promises;
 mod roles;
+pub(crate) mod sales;
 mod staff;
 pub(crate) mod statements;
 mod status;
-pub(crate) mod transfers;
+mod transfers;
 
 use crate::bank::handle::BankHandle;
 use crate::monitor::Monitor;
@@ -105,6 +109,7 @@ pub(crate) struct Service {
     /// How people get to their page; none where there is no page.
     pub(crate) people_url: Option<String>,
     pub(crate) desk: Desk,
+    pub(crate) counter: customer::memory::Counter,
     /// The gateway's directory.
     pub(crate) dir: PathBuf,
     /// Held by who makes a backup.

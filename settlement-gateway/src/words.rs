@@ -2,8 +2,7 @@
 
 use hundi_journal::output::{Later, Rejected, Verdict, Wants};
 use hundi_ledger::record::checkpoint::Outcome;
-use hundi_node::api::page;
-use std::collections::BTreeMap;
+use hundi_node::pages::WALLET;
 use std::time::{Duration, UNIX_EPOCH};
 
 /// A time of the bank's, Unix seconds, for people.
@@ -65,9 +64,8 @@ fn later(later: &Later) -> &'static str {
 
 /// What phones show of a payment that its payee has refused, by the word that they have for the reason. Callers read it there.
 pub fn on_phones(verdict: &str) -> Option<String> {
-    let (_, _, english) = page::FILES.iter().find(|(name, ..)| *name == "words/en.json")?;
-    let words: BTreeMap<String, String> = serde_json::from_slice(english).ok()?;
-    words.get(&format!("why-{verdict}")).cloned()
+    let (_, mut english) = WALLET.languages().into_iter().next()?;
+    english.remove(&format!("why-{verdict}"))
 }
 
 /// Reasons for what nobody has signed.
@@ -101,10 +99,7 @@ mod tests {
         for verdict in all.map(|verdict| format!("{verdict:?}")) {
             assert!(on_phones(&verdict).is_some(), "{verdict}");
             // The desk says what that means, in the languages of the phones.
-            let desk = include_str!("../desk/words/en.json");
-            for language in ["en", "hi"] {
-                assert!(desk.contains(&format!("\"means-{language}-{verdict}\"")), "{verdict}");
-            }
+            assert!(WALLET.languages()[0].1.contains_key(&format!("means-{verdict}")), "{verdict}");
         }
     }
 }

@@ -272,7 +272,7 @@ impl<S: Clone + Send + Sync + 'static> Routes<S> {
         is_change: bool,
         path: &str,
         what: &str,
-        told: Told,
+        told: impl FnOnce(OperationBuilder, &mut Schemas) -> OperationBuilder,
         answer: impl Fn(Request, S) -> A + Send + Sync + 'static,
     ) -> Self {
         let method = if is_change { HttpMethod::Post } else { HttpMethod::Get };

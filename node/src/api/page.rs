@@ -6,6 +6,7 @@
 
 use super::{App, Body, Refused, Shared};
 use crate::home::fresh_token;
+use crate::pages::{WALLET, kind};
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
@@ -27,45 +28,6 @@ const PAGES_MAX: usize = 1_024;
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' blob:; \
     connect-src 'self'; manifest-src 'self'; media-src 'self' blob:; base-uri 'none'; form-action 'none'; \
     frame-ancestors ";
-
-const HTML: &str = "text/html; charset=utf-8";
-const CSS: &str = "text/css; charset=utf-8";
-const JS: &str = "text/javascript; charset=utf-8";
-const JSON: &str = "application/json";
-const SVG: &str = "image/svg+xml";
-
-/// A file of the page: name, kind, bytes.
-macro_rules! files {
-    ($($name:literal $kind:ident),* $(,)?) => {
-        &[$(($name, $kind, include_bytes!(concat!("../../page/", $name)))),*]
-    };
-}
-
-/// All of it: whoever makes a page for phones begins with these.
-pub const FILES: &[(&str, &str, &[u8])] = files![
-    "index.html" HTML,
-    "icon.svg" SVG,
-    "style.css" CSS,
-    "account.js" JS,
-    "app.js" JS,
-    "arrived.js" JS,
-    "codes.js" JS,
-    "credited.js" JS,
-    "join.js" JS,
-    "online.js" JS,
-    "payment.js" JS,
-    "people.js" JS,
-    "sale.js" JS,
-    "device.js" JS,
-    "screens.js" JS,
-    "scan.js" JS,
-    "words.js" JS,
-    "words/en.json" JSON,
-    "words/hi.json" JSON,
-    "vendor/preact.js" JS,
-    "vendor/qr.js" JS,
-    "vendor/qr-decode.js" JS,
-];
 
 /// Who may come in.
 #[derive(Debug)]
@@ -151,18 +113,16 @@ async fn part(
     Path(name): Path<String>,
 ) -> Result<Response, Refused> {
     names_this_machine(&headers)?;
-    let (_, kind, bytes) = FILES
-        .iter()
-        .find(|(file, ..)| *file == name)
-        .ok_or_else(|| Refused::new(StatusCode::NOT_FOUND, "the page has no such file"))?;
+    let missing = || Refused::new(StatusCode::NOT_FOUND, "the page has no such file");
+    let bytes = WALLET.file(&name).ok_or_else(missing)?;
     let headers = [
-        (header::CONTENT_TYPE, *kind),
+        (header::CONTENT_TYPE, kind(&name)),
         (header::CONTENT_SECURITY_POLICY, &app.door.policy),
         (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
         (header::REFERRER_POLICY, "no-referrer"),
         (header::CACHE_CONTROL, "no-cache"),
     ];
-    Ok((headers, *bytes).into_response())
+    Ok((headers, bytes).into_response())
 }
 
 fn names_this_machine(headers: &HeaderMap) -> Result<(), Refused> {

@@ -3,13 +3,12 @@
 import { html, useRef, useState } from "/page/vendor/preact.js";
 import { at, to } from "/desk/address.js";
 import { ask } from "/desk/api.js";
-import { forget, useData } from "/desk/data.js";
+import { forget, useData, useDraft } from "/desk/data.js";
 import { doubt, sumsOf } from "/desk/doubts.js";
-import { useDraft } from "/desk/draft.js";
 import { Evidence } from "/desk/evidence.js";
 import { Parts, deedName } from "/desk/facts.js";
 import { Doubts } from "/desk/holders.js";
-import { mayDecide, understand } from "/desk/kinds.js";
+import { understand } from "/desk/kinds.js";
 import { useOwner } from "/desk/owner.js";
 import { Do, Exact, Facts, Moment, Problem, Title, given, short } from "/desk/parts.js";
 import { Purse, useLast } from "/desk/purse.js";
@@ -54,7 +53,7 @@ function Whole({ deed, me, changed }) {
   const context = { owner, last, held: device?.standing?.limit_minor };
   const doubted = deed.state === "waits" && doubt(kind, sumsOf(parts), deed.currency ?? parts.currency, context);
   const twin = useTwin({ slip: parts.slip, account: deed.account, minor: parts.amount_minor, self: deed.id });
-  const decision = deed.state === "waits" && (mayDecide(me, deed)
+  const decision = deed.state === "waits" && (deed.yours
     ? html`<${Decision} deed=${deed} changed=${changed} />`
     : html`<p class="note">${say(deed.by === me.login ? "own-waits" : "other-waits")}</p>${deed.by === me.login && html`<${TakeBack} deed=${deed} changed=${changed} />`}`);
   // A review is judged by its evidence, so that comes first.

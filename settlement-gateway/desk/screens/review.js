@@ -2,8 +2,7 @@
 
 import { html, useState } from "/page/vendor/preact.js";
 import { at, to } from "/desk/address.js";
-import { useData } from "/desk/data.js";
-import { useDraft } from "/desk/draft.js";
+import { useData, useDraft } from "/desk/data.js";
 import { Case } from "/desk/evidence.js";
 import { request, understand } from "/desk/kinds.js";
 import { Customer } from "/desk/owner.js";
@@ -30,7 +29,7 @@ function Whole({ review, me }) {
   const waiting = useData(at(["deeds"], { state: "waits", about: author })).data?.deeds.find((it) => understand(it).kind === "cases-close");
   const choose = (entry, isDenied) => type({ denied: isDenied ? [...typed.denied, entry] : typed.denied.filter((it) => it !== entry) });
   const canClose = isDue(review) && !waiting && !deed;
-  const write = () => request("cases-close", { author, denied: typed.denied });
+  const asks = request("cases-close", { author, denied: typed.denied });
   return html`<p>${say("customer")}: <${Customer} account=${review.account} author=${author} /></p>
     ${tell && html`<div class="pair">${["customer", "payees"].map((whom) => html`<section class="card"><h2>${say(`tell-${whom}`)}</h2><p>${tell[whom]}</p></section>`)}</div>`}
     <${Case} review=${review} denied=${typed.denied} choose=${canClose && choose} />
@@ -38,6 +37,6 @@ function Whole({ review, me }) {
     ${!review.closed && !isDue(review) && html`<p class="note">${say("close-later")} ${review.claim_until && html`<${Moment} at=${review.claim_until} />`}</p>`}
     ${deed && html`<${Result} deed=${deed} changed=${setDeed} />`}
     ${canClose && html`<section class="card"><h2>${say("deed-cases-close")}</h2><p>${say("about-cases-close")}</p>
-      <${Sending} kind="cases-close" draft=${draft} write=${write} done=${setDeed} me=${me} /></section>`}
+      <${Sending} kind="cases-close" draft=${draft} asks=${asks} done=${setDeed} me=${me} /></section>`}
     <details><summary class="small">${say("proof")}</summary><p class="soft">${say("proof-why")}</p><${Exact} text=${review.proof ?? ""} copies /></details>`;
 }

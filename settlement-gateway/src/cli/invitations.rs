@@ -13,6 +13,7 @@ use hundi_node::client::Client;
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::home::replace_private;
 use hundi_node::money::{parse_amount, parse_currency, show};
+use hundi_node::pages::{WALLET, Words};
 use hundi_node::qr;
 use std::fs::File;
 use std::path::PathBuf;
@@ -95,7 +96,12 @@ pub(super) fn invite(client: &Client, args: &InviteArgs) -> Result<Report, Failu
         let page = [
             ("{name}", escape(&invitation.name)),
             ("{bank}", escape(bank.as_deref().unwrap_or("-"))),
-            ("{until}", format!("Good for two days, until {until} / दो दिन तक मान्य")),
+            ("{steps}", in_all_languages("ol", "li", &["paper-1", "paper-2", "paper-3"])),
+            (
+                "{until}",
+                format!("{}<br>{until}", in_all_languages("span", "span", &["paper-days"])),
+            ),
+            ("{keep}", in_all_languages("div", "p", &["paper-keep"])),
             ("{url}", escape(url)),
             ("{code}", qr::for_paper(url).map_err(no_code)?),
         ];
@@ -113,6 +119,17 @@ pub(super) fn invite(client: &Client, args: &InviteArgs) -> Result<Report, Failu
         shown += &format!("{}: print it, and hand it over\n", file.display());
     }
     Ok(Report::answered(shown, &invited))
+}
+
+/// Texts of the wallet as HTML: an element for each language, with one for each text in it.
+fn in_all_languages(outer: &str, inner: &str, names: &[&str]) -> String {
+    let language = |(tag, words): (&str, Words)| {
+        let texts = names.iter().filter_map(|name| words.get(*name));
+        let texts: Vec<_> =
+            texts.map(|text| format!("<{inner}>{}</{inner}>", escape(text))).collect();
+        format!("<{outer} lang=\"{tag}\">{}</{outer}>\n", texts.concat())
+    };
+    WALLET.languages().into_iter().map(language).collect()
 }
 
 fn escape(text: &str) -> String {

@@ -1,26 +1,25 @@
 //! What a customer may ask with a phone: how the account stands, what comes back from an earlier phone and when; and
 //! that one is lost. A new phone knows nothing else of the time before it.
 
-use super::moved::{Known, moved};
 use super::{Here, People, now_ms};
 use crate::problem::{Body, Problem};
 use crate::register::{Register, invitation};
 use crate::service::books::held;
+use crate::service::customer::contacts::CONTACTS_MAX;
+use crate::service::customer::devices;
 use crate::service::grants::stop_lost;
-use crate::service::{accounts, parse};
+use crate::service::moved::{Known, moved};
+use crate::service::{accounts, parse, sales};
 use crate::store::StoreError;
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
-use hundi_api::people::{Account, Contact, Contacts, Device, Question};
+use hundi_api::Done;
+use hundi_api::people::{Account, Contact, Contacts, Question};
 use hundi_journal::account::{Account as Book, CustomerId};
-use hundi_journal::bank::Bank;
 use hundi_ledger::ask::Asking;
-use hundi_ledger::id::{AuthorId, PublicKey, Serial, Signature};
-use hundi_ledger::money::Currency;
+use hundi_ledger::id::{AuthorId, Serial, Signature};
 
-/// People whom the bank keeps for one customer.
-pub(super) const CONTACTS_MAX: usize = 200;
 /// The longest link to a code on the wall has half of this.
 const LINK_BYTES_MAX: usize = 2_000;
 
@@ -100,6 +99,16 @@ pub(super) async fn lost(
     tell(&people, author, customer).await
 }
 
+/// A phone has taken a request back.
+pub(super) async fn withdrawn(
+    State(people): Here,
+    Body(question): Body<Question>,
+) -> Result<Json<Done>, Problem> {
+    let (author, _) = asks(&people, &question).await?;
+    let request = parse(question.about.as_deref().unwrap_or_default(), "request")?;
+    sales::withdraw(&people.app, &author.key, &request).await.map(|()| Json(Done {}))
+}
+
 /// Whom the customer pays again by phone. The question may bring a change.
 pub(super) async fn contacts(
     State(people): Here,
@@ -156,7 +165,7 @@ async fn tell(
         let balance = held(bank, Book::Customer(customer), currency);
         (
             balance,
-            devices(bank, Some(author), customer, currency),
+            devices::of_account(bank, Some(author), customer, currency),
             Known::read(bank, customer, currency),
         )
     });
@@ -174,33 +183,4 @@ async fn tell(
     let (name, currency) = (row.name, currency.code());
     let account = customer.to_string();
     Ok(Json(Account { account, name, currency, balance_minor, devices, lines }))
-}
-
-/// The devices of an account, as one of them sees it, if one `asks`.
-pub(super) fn devices(
-    bank: &Bank,
-    asks: Option<AuthorId>,
-    customer: CustomerId,
-    currency: Currency,
-) -> Vec<(PublicKey, Device)> {
-    let keys = bank.customers().get(&customer).map(|held| held.authors.iter());
-    let device = |key: &PublicKey| {
-        let author = AuthorId { bank: bank.number(), key: *key };
-        let known = bank.authors().get(key)?;
-        let frozen = known.freeze.is_some();
-        let reserved = |serial| held(bank, Book::Reserve(author, serial), currency);
-        let open = known.grants.iter().filter(|(serial, _)| reserved(**serial) > 0);
-        let last = open.map(|(_, state)| u64::from(state.grant.claim_until)).max();
-        let device = Device {
-            author: author.to_string(),
-            is_this: Some(author) == asks,
-            frozen,
-            reserved_minor: known.grants.keys().map(|serial| reserved(*serial)).sum(),
-            back_by: last.filter(|_| frozen),
-            kind: None,
-            joined: None,
-        };
-        Some((*key, device))
-    };
-    keys.into_iter().flatten().filter_map(device).collect()
 }

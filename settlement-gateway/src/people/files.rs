@@ -2,11 +2,11 @@
 //! half of a new one.
 
 use super::{Here, People};
-use crate::pages::kind;
 use crate::problem::Problem;
 use axum::extract::{Path as Part, State};
 use axum::http::{HeaderMap, HeaderValue, header};
 use axum::response::{IntoResponse, Response};
+use hundi_node::pages::kind;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::{fs, io};

@@ -1,7 +1,9 @@
 //! Who asks the bank.
 
+use super::command::{Caller, Command};
 use super::logins::key_of;
 use crate::passkeys::Owner;
+use crate::problem::Problem;
 use crate::register::staff::Member;
 use crate::wire::staff::Role;
 
@@ -42,5 +44,24 @@ impl Asker {
     pub(crate) fn owner(&self) -> Option<Owner> {
         let Asker::Staff(Member { login, name, .. }, _) = self else { return None };
         Some(Owner { who: key_of(login), login: login.clone(), name: name.clone() })
+    }
+}
+
+impl Caller for Asker {
+    type Role = Role;
+    const READER: Role = Role::Support;
+
+    fn may(&self, command: &Command) -> Result<(), Problem> {
+        let refused = |detail: &str| Err(Problem::forbidden(detail).because("not-allowed"));
+        if !self.is_staff() || command.is_direct {
+            return Ok(());
+        }
+        if command.is_change {
+            return refused("post it to /v1/deeds, with a reason");
+        }
+        if self.role() < command.role {
+            return refused("this has everybody's names in it: an admin can read it");
+        }
+        Ok(())
     }
 }

@@ -1,12 +1,8 @@
 //! What the staff writes beside money that it moves: what it is for, and the number of the paper slip. Both stand on the
 //! customer's statement.
 
-use super::{Service, accounts, transfers};
-use crate::bank::handle::AskBankError;
+use super::accounts;
 use crate::problem::Problem;
-use crate::register::{Register, counter, slips};
-use hundi_journal::input::{Input, Operation, OperationKind};
-use hundi_journal::output::Outputs;
 use hundi_node::money::plain_digit;
 
 /// Letters of what a payment is for.
@@ -42,39 +38,6 @@ pub(super) fn slip(text: &str) -> Result<String, Problem> {
         return Err(Problem::input(detail).because("slip"));
     }
     Ok(slip)
-}
-
-/// Has the bank move money. What it is for and the slip's number are noted first, so that nothing is on a statement without
-/// them; if the bank refuses they are forgotten, and whoever tries again writes anew.
-pub(crate) async fn operate(
-    app: &Service,
-    operation: Operation,
-    memo: Option<String>,
-    slip: Option<String>,
-) -> Result<Result<Vec<Outputs>, AskBankError>, Problem> {
-    let (reference, has_words) = (operation.reference, memo.is_some() || slip.is_some());
-    let written = match operation.kind {
-        OperationKind::Transfer { from, .. } => counter::written_by(&from, &reference),
-        _ => reference,
-    };
-    if has_words {
-        let noted = move |register: &dyn Register| {
-            memo.map_or(Ok(()), |memo| counter::note(register, &written, &memo))?;
-            slip.map_or(Ok(()), |slip| slips::note(register, &reference, &slip))
-        };
-        app.registered(noted).await?;
-    }
-    let done = app.bank.handle(vec![Input::Operate(operation)]).await;
-    // Whoever asks again for what was done before may be refused by now, and its words stay.
-    let is_refused = has_words && matches!(&done, Err(AskBankError::Refused(_)));
-    if is_refused && transfers::made(app, reference).await?.is_none() {
-        let forgotten = move |register: &dyn Register| {
-            counter::forget_note(register, &written)?;
-            slips::forget(register, &reference)
-        };
-        app.registered(forgotten).await?;
-    }
-    Ok(done)
 }
 
 #[cfg(test)]

@@ -1,34 +1,48 @@
-//! Commands: all that the staff asks the bank, and has done. Each stands on one line at the top of its subject's file: who may, by
+//! Commands: all that staff and customers ask the bank, and have done. Each stands on one line at the top of its subject's file: who may, by
 //! which path it is known, what it is for, and its function. Whoever asks, it is answered here.
 
 use super::asker::Asker;
+use super::customer::Me;
+use super::customer::key::Kind;
 use super::{COMMANDS, Service, reference};
 use crate::problem::{self, Asked, Body, Problem, Whole};
 use crate::wire::staff::Role;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use hundi_node::api::described::{File, Told, told};
+use hundi_node::named;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::sync::Arc;
 use utoipa::{IntoParams, ToSchema};
 
-/// Who asks, and what for.
-#[derive(Debug)]
-pub(crate) struct Call {
-    pub(crate) app: Arc<Service>,
-    pub(crate) by: Asker,
-    /// What the path names in braces.
-    pub(crate) at: String,
-    /// The number of the deed, if it is one: what moves money does so under it, once.
-    pub(crate) deed: Option<[u8; 16]>,
+/// Somebody who asks: of the staff ([`Asker`]), or a customer.
+pub(crate) trait Caller: Clone + Send + Sync + 'static {
+    /// What a command says about who may.
+    type Role: Copy + Send + Sync;
+    /// Who may read, unless a command says otherwise.
+    const READER: Self::Role;
+
+    /// Whether this one may ask for it at a door.
+    fn may(&self, command: &Command<Self>) -> Result<(), Problem>;
 }
 
-impl Call {
-    /// The number under which this happens once: that of the deed, or the one that a body gives, or a new one.
+/// Who asks, and what for.
+#[derive(Debug)]
+pub(crate) struct Call<By = Asker> {
+    pub(crate) app: Arc<Service>,
+    pub(crate) by: By,
+    /// What the path names in braces.
+    pub(crate) at: String,
+    /// The number of the deed, or that of the request's key: what moves money does so under it, once.
+    pub(crate) number: Option<[u8; 16]>,
+}
+
+impl<By> Call<By> {
+    /// The number under which this happens once: that one, or the one that a body gives, or a new one.
     pub(super) fn number(&self, given: Option<String>) -> Result<[u8; 16], Problem> {
-        self.deed.map_or_else(|| reference(given), Ok)
+        self.number.map_or_else(|| reference(given), Ok)
     }
 }
 
@@ -44,7 +58,7 @@ pub(crate) enum Takes {
 }
 
 /// One of them.
-pub(crate) struct Command {
+pub(crate) struct Command<By: Caller = Asker> {
     pub(crate) path: &'static str,
     /// What for, in a few words.
     pub(crate) what: &'static str,
@@ -54,9 +68,11 @@ pub(crate) struct Command {
     /// Whether it answers with a file, and not with JSON.
     pub(crate) gives_file: bool,
     /// Who may have it done alone, or read it.
-    pub(crate) role: Role,
+    pub(crate) role: By::Role,
     /// Whether it changes something: then the staff asks for it by a deed.
     pub(crate) is_change: bool,
+    /// What a customer does by it, if it takes a key.
+    pub(crate) keyed: Option<Kind>,
     /// Whether the staff asks for a change as it is: it is about nothing but a deed, or a file that is only read.
     pub(crate) is_direct: bool,
     /// Whether it always takes two people. Else two decide about large sums alone.
@@ -68,39 +84,40 @@ pub(crate) struct Command {
     /// To which account or customer somebody gets access by it: whoever has that pays online.
     pub(crate) opens: fn(&str, &Value) -> Option<String>,
     reads: fn(&[u8]) -> bool,
-    run: Run,
+    run: Run<By>,
 }
 
 /// Reads what came with the request, and begins.
-type Run = Box<dyn Fn(Call, Vec<u8>) -> Result<Answer, Problem> + Send + Sync>;
+type Run<By> = Box<dyn Fn(Call<By>, Vec<u8>) -> Result<Answer, Problem> + Send + Sync>;
 type Answer = BoxFuture<'static, Result<Vec<u8>, Problem>>;
 
 /// Something to read.
-pub(super) fn read<A, F>(
+pub(super) fn read<By: Caller, A, F>(
     path: &'static str,
     what: &'static str,
-    work: impl Fn(Call) -> F + Send + Sync + 'static,
-) -> Command
+    work: impl Fn(Call<By>) -> F + Send + Sync + 'static,
+) -> Command<By>
 where
     A: Serialize + ToSchema,
     F: Future<Output = Result<A, Problem>> + Send + 'static,
 {
-    let run = move |call: Call, _| Ok(in_json(work(call)));
+    let run = move |call: Call<By>, _| Ok(in_json(work(call)));
     Command::new(path, what, told::<(), Body<A>>, Box::new(run))
 }
 
 /// Something to read, of which the address says more than the path.
-pub(super) fn find<Q, A, F>(
+pub(super) fn find<By: Caller, Q, A, F>(
     path: &'static str,
     what: &'static str,
-    work: impl Fn(Call, Q) -> F + Send + Sync + 'static,
-) -> Command
+    work: impl Fn(Call<By>, Q) -> F + Send + Sync + 'static,
+) -> Command<By>
 where
     Q: DeserializeOwned + IntoParams + 'static,
     A: Serialize + ToSchema,
     F: Future<Output = Result<A, Problem>> + Send + 'static,
 {
-    let run = move |call: Call, query: Vec<u8>| Ok(in_json(work(call, problem::query(&query)?)));
+    let run =
+        move |call: Call<By>, query: Vec<u8>| Ok(in_json(work(call, problem::query(&query)?)));
     Command::new(path, what, told::<Asked<Q>, Body<A>>, Box::new(run))
 }
 
@@ -124,12 +141,12 @@ where
 }
 
 /// A change that the path says everything about.
-pub(super) fn act<A, F>(
-    role: Role,
+pub(super) fn act<By: Caller, A, F>(
+    role: By::Role,
     path: &'static str,
     what: &'static str,
-    work: impl Fn(Call) -> F + Send + Sync + 'static,
-) -> Command
+    work: impl Fn(Call<By>) -> F + Send + Sync + 'static,
+) -> Command<By>
 where
     A: Serialize + ToSchema,
     F: Future<Output = Result<A, Problem>> + Send + 'static,
@@ -138,18 +155,18 @@ where
 }
 
 /// A change.
-pub(super) fn change<B, A, F>(
-    role: Role,
+pub(super) fn change<By: Caller, B, A, F>(
+    role: By::Role,
     path: &'static str,
     what: &'static str,
-    work: impl Fn(Call, B) -> F + Send + Sync + 'static,
-) -> Command
+    work: impl Fn(Call<By>, B) -> F + Send + Sync + 'static,
+) -> Command<By>
 where
     B: DeserializeOwned + ToSchema + 'static,
     A: Serialize + ToSchema,
     F: Future<Output = Result<A, Problem>> + Send + 'static,
 {
-    let run = move |call: Call, body: Vec<u8>| Ok(in_json(work(call, Body::read(&body)?)));
+    let run = move |call: Call<By>, body: Vec<u8>| Ok(in_json(work(call, Body::read(&body)?)));
     let command = Command::new(path, what, told::<Body<B>, Body<A>>, Box::new(run)).changes(role);
     let reads = |body: &[u8]| Body::<B>::read(body).is_ok();
     Command { takes: Takes::Json, reads, ..command }
@@ -178,16 +195,17 @@ fn in_json<A: Serialize>(
     async { serde_json::to_vec(&work.await?).map_err(Problem::defect) }.boxed()
 }
 
-impl Command {
-    fn new(path: &'static str, what: &'static str, told: Told, run: Run) -> Self {
+impl<By: Caller> Command<By> {
+    fn new(path: &'static str, what: &'static str, told: Told, run: Run<By>) -> Self {
         Self {
             path,
             what,
             told,
             takes: Takes::Query,
             gives_file: false,
-            role: Role::Support,
+            role: By::READER,
             is_change: false,
+            keyed: None,
             is_direct: false,
             takes_two: false,
             can_be_repeated: true,
@@ -199,15 +217,36 @@ impl Command {
     }
 
     /// The same, for people in that role.
-    pub(super) fn of(self, role: Role) -> Self {
+    pub(super) fn of(self, role: By::Role) -> Self {
         Self { role, ..self }
     }
 
     /// The same, which changes something, and who may have that done alone.
-    pub(super) fn changes(self, role: Role) -> Self {
+    pub(super) fn changes(self, role: By::Role) -> Self {
         Self { role, is_change: true, ..self }
     }
 
+    /// Has it done. Whether somebody may was asked before.
+    pub(crate) async fn answer(
+        &self,
+        call: Call<By>,
+        mut came: Vec<u8>,
+    ) -> Result<Vec<u8>, Problem> {
+        if self.takes == Takes::JsonOrNothing && came.trim_ascii().is_empty() {
+            came = b"{}".to_vec();
+        }
+        (self.run)(call, came)?.await
+    }
+}
+
+impl Command<Me> {
+    /// The same, which happens once for each key that a customer sends with it.
+    pub(super) fn keyed(self, kind: Kind) -> Self {
+        Self { keyed: Some(kind), ..self }
+    }
+}
+
+impl Command {
     /// The same, for which two people decide together.
     pub(super) fn by_two(self) -> Self {
         Self { takes_two: true, ..self }
@@ -248,14 +287,6 @@ impl Command {
         if (self.is_for_reviewers)(body) { Role::Reviewer.max(self.role) } else { self.role }
     }
 
-    /// Has it done. Whether somebody may was asked before.
-    pub(crate) async fn answer(&self, call: Call, mut came: Vec<u8>) -> Result<Vec<u8>, Problem> {
-        if self.takes == Takes::JsonOrNothing && came.trim_ascii().is_empty() {
-            came = b"{}".to_vec();
-        }
-        (self.run)(call, came)?.await
-    }
-
     /// Its path to what is named so.
     pub(super) fn path_to(&self, at: &str) -> String {
         let Some((before, name)) = self.path.split_once('{') else { return self.path.to_owned() };
@@ -267,18 +298,8 @@ impl Command {
 /// The change that a path means, and what the path names.
 pub(crate) fn find_change(path: &str) -> Option<(&'static Command, String)> {
     let changes = COMMANDS.iter().filter(|it| it.is_change && !it.is_direct);
-    let mut found = changes.filter_map(|it| Some((it, named(it.path, path)?)));
+    let mut found = changes.filter_map(|it| Some((it, named(it.path, path)?.to_owned())));
     // One that says all of a path comes before one that leaves a part open, as in any router.
     let first = found.next()?;
     Some(found.find(|(it, _)| it.path == path).unwrap_or(first))
-}
-
-/// What a path names in place of the braces of a pattern; nothing if it has none.
-fn named(pattern: &str, path: &str) -> Option<String> {
-    let Some((before, name)) = pattern.split_once('{') else {
-        return (pattern == path).then(String::new);
-    };
-    let (_, after) = name.split_once('}')?;
-    let named = path.strip_prefix(before)?.strip_suffix(after)?;
-    (!named.is_empty() && !named.contains('/')).then(|| named.to_owned())
 }

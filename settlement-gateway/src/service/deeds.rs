@@ -183,7 +183,7 @@ async fn carry_out(
     let done = match find_change(&deed.path) {
         Some((command, at)) => {
             let by = Asker::Deed(deed.who.clone());
-            let call = Call { app: Arc::clone(app), by, at, deed: Some(deed.id) };
+            let call = Call { app: Arc::clone(app), by, at, number: Some(deed.id) };
             // What is no body says nothing more.
             let is_body = command.takes != Takes::Query;
             let came = if is_body { deed.body.clone().into_bytes() } else { Vec::new() };

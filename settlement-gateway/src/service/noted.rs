@@ -29,7 +29,7 @@ pub(crate) async fn answer(
     let number = reference(given)?;
     let (app, path) = (Arc::clone(&call.app), command.path_to(&call.at));
     let is_noted = begin(&app, number, path, &fields, reason).await?;
-    let done = command.answer(Call { deed: Some(number), ..call }, came).await;
+    let done = command.answer(Call { number: Some(number), ..call }, came).await;
     if is_noted {
         let (state, kept, _) = outcome(&done);
         let noted =

@@ -89,7 +89,7 @@ fn a_guardian_stops_payments_and_clerks_read_it_and_find_customer_and_payment() 
         lakshmi.press("Save and log in").unwrap();
         lakshmi.sees("You look after").unwrap();
         lakshmi.run("location.hash = '#/me'").unwrap();
-        lakshmi.press("हिन्दी में").unwrap();
+        lakshmi.press("हिन्दी").unwrap();
         lakshmi.run(&format!("location.hash = '#/ward/{tara}'")).unwrap();
         lakshmi.press(button).unwrap();
         lakshmi.sees("सहेज लिया।").unwrap();

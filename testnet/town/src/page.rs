@@ -5,7 +5,7 @@ use crate::town::paths;
 use anyhow::{Context, Result, bail, ensure};
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use hundi_node::api::page::FILES;
+use hundi_node::pages::WALLET;
 use std::fs;
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -34,7 +34,7 @@ pub fn make(dir: &Path) -> Result<()> {
     let code = compile(&paths::page_build()?)?;
     let fresh = dir.with_file_name(format!("page-{}", std::process::id()));
     let code = fs::read(&code).with_context(|| format!("cannot read {}", code.display()))?;
-    let shared = FILES.iter().map(|(name, _, bytes)| (*name, *bytes));
+    let shared = WALLET.files().into_iter();
     let own = OWN.iter().copied().chain([("hundi.wasm", code.as_slice())]);
     for (name, bytes) in shared.chain(own) {
         write(&fresh.join(name), bytes)?;

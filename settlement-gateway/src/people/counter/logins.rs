@@ -1,6 +1,6 @@
 //! Becoming a customer, logging in and out.
 
-use super::{Customer, Me, PAYMENT_MAX, app};
+use super::Me;
 use crate::clock::now;
 use crate::people::account::asks;
 use crate::people::{Here, People};
@@ -8,6 +8,7 @@ use crate::problem::{Body, Problem};
 use crate::register::holders::{self, Holder, Phone, State as Standing};
 use crate::register::{Register, logins};
 use crate::service::accounts;
+use crate::service::customer::{OF_OWNER, logged_in};
 use crate::service::logins::choose_password;
 use crate::service::secret;
 use crate::wire::passkeys::PasskeyLogin;
@@ -32,21 +33,12 @@ const WAITING_MAX: u64 = 1_000;
 /// What a device signs to log in.
 const ABOUT: &str = "login";
 
-/// How tokens of those begin who have shown more than a device. The bank knows only whole tokens: nobody gives one another
-/// beginning.
-const OF_OWNER: &str = "owner-";
-
-/// Whether somebody has logged in by a password, a passkey or the bank's link.
-pub(super) fn is_of_owner(token: &str) -> bool {
-    token.starts_with(OF_OWNER)
-}
-
 pub(super) async fn apply(
     State(people): Here,
     Body(body): Body<Apply>,
 ) -> Result<Json<Applied>, Problem> {
     let (name, currency) = (accounts::name(&body.name)?, parse_currency(&body.currency));
-    let country = app(&people).desk.rules.phone_country;
+    let country = people.app.desk.rules.phone_country;
     let phone = Phone::dialled(&body.phone, country).ok_or_else(|| {
         let detail = "write the whole phone number, as in +91 98765 43210";
         Problem::input(detail).because("phone")
@@ -62,7 +54,7 @@ pub(super) async fn apply(
         since: now(),
         state: Standing::Applied,
     };
-    let taken = app(&people).registered(move |register| {
+    let taken = people.app.registered(move |register| {
         if holders::in_state(register, Standing::Applied, WAITING_MAX)?.len() as u64 >= WAITING_MAX
         {
             return Ok(false);
@@ -90,8 +82,8 @@ pub(super) async fn by_phone(
     Body(body): Body<PhoneLogin>,
 ) -> Result<Json<Login>, Problem> {
     let name = tried(&body.phone);
-    passwords::begin(app(&people), &name, now()).await?;
-    let known = app(&people).registered(move |register| {
+    passwords::begin(&people.app, &name, now()).await?;
+    let known = people.app.registered(move |register| {
         let holder = holders::by_phone(register, &body.phone)?;
         let holder = holder.filter(|holder| holder.state == Standing::Active);
         let hash =
@@ -99,13 +91,13 @@ pub(super) async fn by_phone(
         Ok((holder, hash.flatten()))
     });
     let (holder, hash) = known.await?;
-    let is_right = app(&people).desk.passwords.verify(body.password, hash).await?;
+    let is_right = people.app.desk.passwords.verify(body.password, hash).await?;
     let wrong = || {
         let detail = "the phone number or the password is wrong";
         Problem::new(StatusCode::UNAUTHORIZED, detail).because("no-login")
     };
     let holder = holder.filter(|_| is_right).ok_or_else(wrong)?;
-    passwords::succeeded(app(&people), &name).await?;
+    passwords::succeeded(&people.app, &name).await?;
     begin(&people, holder.key(), OF_OWNER).await
 }
 
@@ -116,7 +108,7 @@ pub(super) async fn by_device(
     let DeviceLogin { author, at, signature } = body;
     let question = Question { author, at, about: Some(ABOUT.to_owned()), signature };
     let (_, customer) = asks(&people, &question).await?;
-    let known = app(&people).registered(move |register| {
+    let known = people.app.registered(move |register| {
         Ok((holders::holder_of(register, &customer)?, holders::is_shut(register, &customer)?))
     });
     let (holder, is_shut) = known.await?;
@@ -145,10 +137,10 @@ pub(super) async fn choose(
     Body(body): Body<NewPassword>,
 ) -> Result<Json<Login>, Problem> {
     let NewPassword { secret, password } = body;
-    let holder = choose_password(app(&people), &secret, password, "holder:").await?;
+    let holder = choose_password(&people.app, &secret, password, "holder:").await?;
     let login = begin(&people, format!("holder:{holder}"), OF_OWNER).await?;
     if let Some(phone) = &login.holder.phone {
-        passwords::succeeded(app(&people), &tried(phone)).await?;
+        passwords::succeeded(&people.app, &tried(phone)).await?;
     }
     Ok(login)
 }
@@ -158,9 +150,9 @@ async fn begin(people: &People, key: String, kind: &str) -> Result<Json<Login>, 
     let (hash, began) = (blake3::hash(token.as_bytes()), now());
     let ends = began + LOGIN_SECONDS;
     let noted = move |register: &dyn Register| logins::log_in(register, &key, hash, (began, ends));
-    app(people).registered(noted).await?;
-    let customer = super::customer(people, Some(&token)).await?;
-    Ok(Json(Login { token, ends, holder: render(&customer) }))
+    people.app.registered(noted).await?;
+    let customer = logged_in(&people.app, Some(&token)).await?;
+    Ok(Json(Login { token, ends, holder: customer.told() }))
 }
 
 /// Who is logged in, and by which clock the bank counts days.
@@ -175,26 +167,15 @@ pub(super) struct LoggedIn {
 }
 
 pub(super) async fn me(State(people): Here, Extension(me): Me) -> Json<LoggedIn> {
-    let time_zone = app(&people).desk.rules.zone.name().to_owned();
+    let time_zone = people.app.desk.rules.zone.name().to_owned();
     let customer = me.key.rsplit(':').next().unwrap_or_default().to_owned();
-    Json(LoggedIn { holder: render(&me), customer, time_zone })
-}
-
-fn render(customer: &Customer) -> Told {
-    let tier = customer.tier();
-    Told {
-        name: customer.name(),
-        phone: customer.holder.as_ref().map(|holder| holder.phone.as_str().to_owned()),
-        tier,
-        payment_max: PAYMENT_MAX.get(usize::from(tier)).copied().flatten(),
-        pays_from: customer.bounds.pays_from.filter(|from| *from > now()),
-    }
+    Json(LoggedIn { holder: me.told(), customer, time_zone })
 }
 
 pub(super) async fn end(State(people): Here, Extension(me): Me) -> Result<Json<Done>, Problem> {
     let key = me.key.clone();
     let ended = move |register: &dyn Register| logins::log_out_everywhere(register, &key, now());
-    app(&people).registered(ended).await?;
-    app(&people).desk.logins_changed();
+    people.app.registered(ended).await?;
+    people.app.desk.logins_changed();
     Ok(Json(Done {}))
 }

@@ -1,29 +1,40 @@
 //! Own devices: which there are, what their owner calls them, and stopping one that is lost, from any browser.
 
-use super::{Customer, Me, app};
-use crate::people::{Here, People, account};
-use crate::problem::{Body, Problem};
+use super::Who::Owner;
+use super::{Call, Command, Customer};
+use crate::problem::Problem;
 use crate::register::devices;
+use crate::service::books::held;
+use crate::service::command::{act, change, read};
 use crate::service::grants::{reason_name, stop_lost};
-use crate::service::{corrections, parse};
-use axum::extract::{Path, State};
-use axum::http::StatusCode;
-use axum::{Extension, Json};
+use crate::service::{Service, corrections, parse};
 use blake3::Hash;
 use hundi_api::counter::{Device, Devices, Label};
+use hundi_api::people;
+use hundi_journal::account::Account;
 use hundi_journal::account::CustomerId;
+use hundi_journal::bank::Bank;
 use hundi_ledger::id::{AuthorId, PublicKey};
+use hundi_ledger::money::Currency;
 
-pub(super) async fn list(State(people): Here, Extension(me): Me) -> Result<Json<Devices>, Problem> {
-    render(&people, &me).await
+pub(super) fn commands() -> Vec<Command> {
+    vec![
+        read("/v1/devices", "Own devices.", list),
+        change(Owner, "/v1/devices/{author}/label", "Call a device something.", label),
+        act(Owner, "/v1/devices/{author}/freeze", "Stop a lost device for good.", freeze),
+    ]
 }
 
-async fn render(people: &People, me: &Customer) -> Result<Json<Devices>, Problem> {
+async fn list(Call { app, by: me, .. }: Call) -> Result<Devices, Problem> {
+    render(&app, &me).await
+}
+
+async fn render(app: &Service, me: &Customer) -> Result<Devices, Problem> {
     let own: Vec<_> = me.accounts.iter().map(|(own, row)| (*own, row.currency)).collect();
-    let held = app(people).bank.ask(move |bank| {
+    let held = app.bank.ask(move |bank| {
         let mut devices = Vec::new();
         for (customer, currency) in own {
-            for (key, device) in account::devices(bank, None, customer, currency) {
+            for (key, device) in of_account(bank, None, customer, currency) {
                 let freeze = bank.authors().get(&key).and_then(|known| known.freeze);
                 let device = Device {
                     author: device.author,
@@ -43,7 +54,7 @@ async fn render(people: &People, me: &Customer) -> Result<Json<Devices>, Problem
         devices
     });
     let held = held.await?;
-    let known = app(people).registered(move |register| {
+    let known = app.registered(move |register| {
         let known = |(key, device): (PublicKey, Device)| {
             let noted = register.device(&key)?;
             Ok(Device {
@@ -59,18 +70,14 @@ async fn render(people: &People, me: &Customer) -> Result<Json<Devices>, Problem
     });
     let mut devices = known.await?;
     devices.sort_by_key(|device| device.frozen.is_some());
-    Ok(Json(Devices { devices }))
+    Ok(Devices { devices })
 }
 
-/// A device of whoever asks. Whoever has found a phone, and logs in by that alone, changes nothing about the others.
-async fn own(people: &People, me: &Customer, author: &str) -> Result<PublicKey, Problem> {
-    if !me.is_owner {
-        let detail = "log in with your password or a passkey for that. A newer phone of yours reports an older one lost in its wallet, under \"Your account\"; else go to your bank";
-        return Err(Problem::new(StatusCode::FORBIDDEN, detail).because("no-password"));
-    }
+/// A device of whoever asks.
+async fn own(app: &Service, me: &Customer, author: &str) -> Result<PublicKey, Problem> {
     let author: AuthorId = parse(author, "device")?;
     let own: Vec<CustomerId> = me.accounts.iter().map(|(own, _)| *own).collect();
-    let is_own = app(people).bank.ask(move |bank| {
+    let is_own = app.bank.ask(move |bank| {
         let held = bank.authors().get(&author.key).filter(|_| author.bank == bank.number());
         held.is_some_and(|held| own.contains(&held.customer))
     });
@@ -79,32 +86,55 @@ async fn own(people: &People, me: &Customer, author: &str) -> Result<PublicKey, 
     is_own.await?.then_some(author.key).ok_or_else(missing)
 }
 
-pub(super) async fn label(
-    State(people): Here,
-    Extension(me): Me,
-    Path(author): Path<String>,
-    Body(body): Body<Label>,
-) -> Result<Json<Devices>, Problem> {
-    let author = own(&people, &me, &author).await?;
-    people.counter.labels(&me.key)?;
+async fn label(
+    Call { app, by: me, at: author, .. }: Call,
+    body: Label,
+) -> Result<Devices, Problem> {
+    let author = own(&app, &me, &author).await?;
+    app.counter.labels(&me.key)?;
     let label = corrections::read_label(&body.label)?;
-    app(&people).registered(move |register| devices::label(register, &author, &label)).await?;
-    render(&people, &me).await
+    app.registered(move |register| devices::label(register, &author, &label)).await?;
+    render(&app, &me).await
 }
 
 /// Stops a device for good, and ends all logins but this one. It is not counted: a thief who is logged in, too, would use
 /// that up, and there are no more devices to stop than the bank has taken.
-pub(super) async fn freeze(
-    State(people): Here,
-    Extension(me): Me,
-    Path(author): Path<String>,
-) -> Result<Json<Devices>, Problem> {
-    let author = own(&people, &me, &author).await?;
-    if app(&people).bank.ask(|bank| bank.fault().is_some()).await? {
+async fn freeze(Call { app, by: me, at: author, .. }: Call) -> Result<Devices, Problem> {
+    let author = own(&app, &me, &author).await?;
+    if app.bank.ask(|bank| bank.fault().is_some()).await? {
         let detail = "the bank's computer cannot stop a device just now: call your bank at once, or go there";
         return Err(Problem::conflict(detail).because("bank-stopped"));
     }
     let login = Hash::from_bytes(me.login);
-    stop_lost(app(&people), author, Some(login)).await?;
-    render(&people, &me).await
+    stop_lost(&app, author, Some(login)).await?;
+    render(&app, &me).await
+}
+
+/// The devices of an account, as one of them sees it, if one `asks`.
+pub(crate) fn of_account(
+    bank: &Bank,
+    asks: Option<AuthorId>,
+    customer: CustomerId,
+    currency: Currency,
+) -> Vec<(PublicKey, people::Device)> {
+    let keys = bank.customers().get(&customer).map(|held| held.authors.iter());
+    let device = |key: &PublicKey| {
+        let author = AuthorId { bank: bank.number(), key: *key };
+        let known = bank.authors().get(key)?;
+        let frozen = known.freeze.is_some();
+        let reserved = |serial| held(bank, Account::Reserve(author, serial), currency);
+        let open = known.grants.iter().filter(|(serial, _)| reserved(**serial) > 0);
+        let last = open.map(|(_, state)| u64::from(state.grant.claim_until)).max();
+        let device = people::Device {
+            author: author.to_string(),
+            is_this: Some(author) == asks,
+            frozen,
+            reserved_minor: known.grants.keys().map(|serial| reserved(*serial)).sum(),
+            back_by: last.filter(|_| frozen),
+            kind: None,
+            joined: None,
+        };
+        Some((*key, device))
+    };
+    keys.into_iter().flatten().filter_map(device).collect()
 }

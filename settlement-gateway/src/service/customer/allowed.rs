@@ -1,17 +1,16 @@
-//! Whether somebody may pay online now: new customers wait for a while, and guardians say how much.
+//! Whether somebody may pay online now: the bank has to know them well enough, new customers wait for a while, and
+//! guardians say how much.
 
-use super::payments::{Transfer, no_funds};
-use super::{Customer, app};
+use super::Customer;
 use crate::clock::now;
-use crate::people::People;
 use crate::problem::Problem;
 use crate::register::guardians::{self, Payment};
 use crate::register::{Register, holders};
-use crate::service::online;
+use crate::service::money::{Transfer, no_funds};
 use crate::service::transfers::made;
+use crate::service::{Service, online};
 use crate::store::StoreError;
 use crate::wire::guardians::Guardian;
-use axum::http::StatusCode;
 use hundi_journal::account::Account;
 use hundi_journal::bank::Bank;
 use hundi_ledger::money::Currency;
@@ -56,14 +55,14 @@ impl Bounds {
 
 /// What the books have of somebody's payments since that day began, also while nobody counted.
 async fn earlier(
-    people: &People,
+    app: &Service,
     me: &Customer,
     ward: [u8; 16],
     (today, currency): (Date, Currency),
 ) -> Result<Vec<Payment>, Problem> {
     let own = me.accounts.iter().chain(&me.closed).map(|(own, _)| *own).collect();
-    let since = app(people).desk.rules.zone.begins(today);
-    let paid = online::paid_since(app(people), own, currency, since).await?;
+    let since = app.desk.rules.zone.begins(today);
+    let paid = online::paid_since(app, own, currency, since).await?;
     Ok(paid.into_iter().map(|paid| payment(ward, paid, (today, currency))).collect())
 }
 
@@ -75,24 +74,24 @@ fn payment(
     Payment { ward, reference, day: day.to_string(), currency: currency.code(), amount }
 }
 
-fn minor(major: u32, currency: Currency) -> u64 {
-    u64::from(major) * 10_u64.pow(decimals(currency))
+fn minor(major: impl Into<u64>, currency: Currency) -> u64 {
+    major.into().saturating_mul(10_u64.pow(decimals(currency)))
 }
 
 /// What somebody can still pay online today for what a guardian allows, in each currency of the accounts. Nothing is said where the
 /// day has no bound.
-pub(super) async fn left_today(people: &People, me: &Customer) -> Result<Vec<Left>, Problem> {
+pub(super) async fn left_today(app: &Service, me: &Customer) -> Result<Vec<Left>, Problem> {
     let most = me.bounds.guardian.as_ref().and_then(|guardian| guardian.allowance.day_max);
     let Some((ward, most)) = me.holder.as_ref().map(|holder| holder.id).zip(most) else {
         return Ok(Vec::new());
     };
-    let today = app(people).desk.rules.zone.day(now());
+    let today = app.desk.rules.zone.day(now());
     let currencies: BTreeSet<Currency> = me.accounts.iter().map(|(_, row)| row.currency).collect();
     let mut left = Vec::with_capacity(currencies.len());
     for currency in currencies {
-        let earlier = earlier(people, me, ward, (today, currency)).await?;
+        let earlier = earlier(app, me, ward, (today, currency)).await?;
         let (day, code) = (today.to_string(), currency.code());
-        let paid = app(people)
+        let paid = app
             .registered(move |register| guardians::paid(register, &ward, (&day, &code), &earlier));
         let amount_minor = minor(most, currency).saturating_sub(paid.await?);
         left.push(Left { currency: currency.code(), amount_minor });
@@ -101,31 +100,51 @@ pub(super) async fn left_today(people: &People, me: &Customer) -> Result<Vec<Lef
 }
 
 fn refused(code: &'static str, detail: impl ToString) -> Problem {
-    Problem::new(StatusCode::FORBIDDEN, detail).because(code)
+    Problem::forbidden(detail).because(code)
 }
 
-/// Refuses a payment that somebody may not make. What stays with the same customer is none.
-pub(super) async fn check(people: &People, me: &Customer, paid: &Transfer) -> Result<(), Problem> {
-    let Some(holder) = &me.holder else { return Ok(()) };
-    let pays_from = me.bounds.pays_from.filter(|from| *from > now());
-    let guardian = me.bounds.guardian.as_ref();
-    if me.has(&paid.to) || (pays_from.is_none() && guardian.is_none()) {
+/// Refuses a payment that somebody may not make, however it is asked for. What stays with the same customer is none.
+pub(in crate::service) async fn check(
+    app: &Service,
+    me: &Customer,
+    paid: &Transfer,
+) -> Result<(), Problem> {
+    if me.has(&paid.to) {
         return Ok(());
     }
+    tier(me, paid)?;
+    newcomer(app, me)?;
+    // It counts what it allows, and so is the last one.
+    guardian(app, me, paid).await
+}
+
+fn tier(me: &Customer, paid: &Transfer) -> Result<(), Problem> {
+    let most = me.payment_max().map(|most| minor(most, paid.currency));
+    let Some(most) = most.filter(|most| paid.amount.minor() > *most) else { return Ok(()) };
+    let most = show(most, paid.currency);
+    Err(refused("tier", format!("you can pay {most} at once: for more, show the bank who you are")))
+}
+
+fn newcomer(app: &Service, me: &Customer) -> Result<(), Problem> {
+    let Some(from) = me.bounds.pays_from.filter(|from| *from > now()) else { return Ok(()) };
+    let zone = &app.desk.rules.zone;
+    let (day, time) = (zone.day(from), zone.time(from));
+    let detail = format!(
+        "you are new here: you can be paid, and pay online from {day}, {time}. Your bank can let you pay earlier"
+    );
+    Err(refused("new-customer", detail))
+}
+
+async fn guardian(app: &Service, me: &Customer, paid: &Transfer) -> Result<(), Problem> {
+    let (Some(holder), Some(Guardian { name, allowance })) = (&me.holder, &me.bounds.guardian)
+    else {
+        return Ok(());
+    };
     let Transfer { reference, from, currency, amount, .. } = *paid;
-    if made(app(people), reference).await?.is_some() {
-        // The same request again has the same answer, whatever was changed since.
+    if made(app, reference).await?.is_some() {
+        // What was paid before does not count for another day.
         return Ok(());
     }
-    let zone = &app(people).desk.rules.zone;
-    if let Some(from) = pays_from {
-        let (day, time) = (zone.day(from), zone.time(from));
-        let detail = format!(
-            "you are new here: you can be paid, and pay online from {day}, {time}. Your bank can let you pay earlier"
-        );
-        return Err(refused("new-customer", detail));
-    }
-    let Some(Guardian { name, allowance }) = guardian else { return Ok(()) };
     if allowance.is_stopped {
         let detail = format!("{name} looks after your account and has stopped payments: ask them");
         return Err(refused("guardian-stopped", detail));
@@ -137,14 +156,14 @@ pub(super) async fn check(people: &People, me: &Customer, paid: &Transfer) -> Re
         return Err(refused("guardian-payment", detail));
     }
     let held = move |bank: &Bank| bank.books().balance(Account::Customer(from), currency);
-    if i128::from(amount.minor()) > app(people).bank.ask(held).await? {
+    if i128::from(amount.minor()) > app.bank.ask(held).await? {
         // What is not paid does not count for the day.
         return Err(no_funds());
     }
-    let (most, today) = (allowance.day_max.map(minor), zone.day(now()));
+    let (most, today) = (allowance.day_max.map(minor), app.desk.rules.zone.day(now()));
     // The books have what was paid today while nobody counted.
     let earlier = match most {
-        Some(_) => earlier(people, me, holder.id, (today, currency)).await?,
+        Some(_) => earlier(app, me, holder.id, (today, currency)).await?,
         None => Vec::new(),
     };
     let payment = payment(holder.id, (reference, amount.minor()), (today, currency));
@@ -152,7 +171,7 @@ pub(super) async fn check(people: &People, me: &Customer, paid: &Transfer) -> Re
         guardians::note_paid(register, &earlier)?;
         guardians::count(register, &payment, most.unwrap_or(u64::MAX))
     };
-    if app(people).registered(counted).await? {
+    if app.registered(counted).await? {
         return Ok(());
     }
     let most = show(most.unwrap_or_default(), currency);
@@ -163,8 +182,8 @@ pub(super) async fn check(people: &People, me: &Customer, paid: &Transfer) -> Re
 }
 
 /// The bank has refused a payment that was allowed: it does not count for the day.
-pub(super) async fn take_back(
-    people: &People,
+pub(in crate::service) async fn take_back(
+    app: &Service,
     me: &Customer,
     paid: &Transfer,
 ) -> Result<(), Problem> {
@@ -174,5 +193,5 @@ pub(super) async fn take_back(
     let (reference, amount) = (paid.reference, paid.amount.minor());
     let uncounted =
         move |register: &dyn Register| guardians::uncount(register, &ward, reference, amount);
-    app(people).registered(uncounted).await
+    app.registered(uncounted).await
 }

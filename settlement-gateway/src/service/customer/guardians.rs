@@ -1,41 +1,42 @@
 //! Guardians: whom somebody looks after, what they have and did, and what they may pay online. Whose guardian somebody is, is
 //! looked up with every request: a link that was ended opens nothing any more.
 
+use super::Who::Anybody;
 use super::allowed::{Left, left_today};
-use super::{Me, accounts, app, open};
-use crate::people::{Here, People};
-use crate::problem::asked;
-use crate::problem::{Body, Problem};
+use super::{Call, Command, Customer, accounts, open};
+use crate::problem::Problem;
 use crate::register::Register;
 use crate::register::guardians::{self, Link};
 use crate::register::holders::{self, Holder};
-use crate::service::parse;
-use crate::service::statements::{self, Reader, Saved};
+use crate::service::command::{change, read};
+use crate::service::{Service, parse};
 use crate::store::{AccountRow, StoreError};
 use crate::wire::guardians::{Allowance, Guarded, Ward, Wards};
-use axum::extract::rejection::QueryRejection;
-use axum::extract::{Path, Query, State};
-use axum::{Extension, Json};
 use hundi_journal::account::CustomerId;
 use serde::Serialize;
 use utoipa::ToSchema;
 
+pub(super) fn commands() -> Vec<Command> {
+    vec![
+        read("/v1/guardian", "Who looks after whoever asks.", guardian),
+        read("/v1/wards", "Whom whoever asks looks after.", wards),
+        change(Anybody, "/v1/wards/{id}/allowance", "Say what they may pay online.", allow),
+    ]
+}
+
 /// The guardian of whoever asks, and what is left of what that one allows.
 #[derive(Debug, Serialize, ToSchema)]
-pub(super) struct GuardedToday {
+struct GuardedToday {
     #[serde(flatten)]
     guarded: Guarded,
     /// What can still be paid online today, in each currency, if the guardian bounds the day.
     left_today: Vec<Left>,
 }
 
-pub(super) async fn guardian(
-    State(people): Here,
-    Extension(me): Me,
-) -> Result<Json<GuardedToday>, Problem> {
-    let left_today = left_today(&people, &me).await?;
+async fn guardian(Call { app, by: me, .. }: Call) -> Result<GuardedToday, Problem> {
+    let left_today = left_today(&app, &me).await?;
     let guarded = Guarded { guardian: me.bounds.guardian.clone() };
-    Ok(Json(GuardedToday { guarded, left_today }))
+    Ok(GuardedToday { guarded, left_today })
 }
 
 /// Somebody who has a guardian, with open accounts.
@@ -52,36 +53,36 @@ fn known(register: &dyn Register, link: Link) -> Result<Option<Known>, StoreErro
     Ok(Some(Known { link, holder, accounts }))
 }
 
-async fn render(people: &People, known: Known) -> Result<Ward, Problem> {
+async fn render(app: &Service, known: Known) -> Result<Ward, Problem> {
     let Known { link, holder, accounts } = known;
     Ok(Ward {
         ward: CustomerId(holder.id).to_string(),
         name: holder.name,
-        accounts: accounts::render(people, accounts).await?,
+        accounts: accounts::render(app, accounts).await?,
         allowance: link.allowance,
     })
 }
 
-pub(super) async fn wards(State(people): Here, Extension(me): Me) -> Result<Json<Wards>, Problem> {
+async fn wards(Call { app, by: me, .. }: Call) -> Result<Wards, Problem> {
     let Some(guardian) = me.holder.as_ref().map(|holder| holder.id) else {
-        return Ok(Json(Wards { wards: Vec::new() }));
+        return Ok(Wards { wards: Vec::new() });
     };
-    let found = app(&people).registered(move |register| {
+    let found = app.registered(move |register| {
         let links = guardians::wards(register, &guardian)?.into_iter();
         links.map(|link| known(register, link)).collect::<Result<Vec<_>, _>>()
     });
     let mut wards = Vec::new();
     for known in found.await?.into_iter().flatten() {
-        wards.push(render(&people, known).await?);
+        wards.push(render(&app, known).await?);
     }
-    Ok(Json(Wards { wards }))
+    Ok(Wards { wards })
 }
 
 /// Whoever has that number, if whoever asks is the guardian now.
-async fn ward(people: &People, me: &Me, id: &str) -> Result<Known, Problem> {
+async fn ward(app: &Service, me: &Customer, id: &str) -> Result<Known, Problem> {
     let ward = parse::<CustomerId>(id, "customer")?.0;
     let guardian = me.holder.as_ref().map(|holder| holder.id);
-    let found = app(people).registered(move |register| {
+    let found = app.registered(move |register| {
         let link = guardians::of(register, &ward)?;
         let link = link.filter(|link| Some(link.guardian) == guardian);
         link.map_or(Ok(None), |link| known(register, link))
@@ -94,30 +95,26 @@ fn nobody() -> Problem {
     Problem::not_found("you look after nobody of this number").because("no-ward")
 }
 
-/// A statement of all accounts.
-pub(super) async fn statement(
-    State(people): Here,
-    me: Me,
-    Path((id, file)): Path<(String, String)>,
-    reader: Result<Query<Reader>, QueryRejection>,
-) -> Result<Saved, Problem> {
-    let known = ward(&people, &me, &id).await?;
-    statements::write(app(&people), known.accounts, &file, asked(reader)?).await
+/// The accounts that a statement about somebody is of: all open ones.
+pub(crate) async fn to_read(
+    app: &Service,
+    me: &Customer,
+    id: &str,
+) -> Result<Vec<(CustomerId, AccountRow)>, Problem> {
+    Ok(ward(app, me, id).await?.accounts)
 }
 
-pub(super) async fn allow(
-    State(people): Here,
-    me: Me,
-    Path(id): Path<String>,
-    Body(allowance): Body<Allowance>,
-) -> Result<Json<Ward>, Problem> {
-    let known = ward(&people, &me, &id).await?;
+async fn allow(
+    Call { app, by: me, at: id, .. }: Call,
+    allowance: Allowance,
+) -> Result<Ward, Problem> {
+    let known = ward(&app, &me, &id).await?;
     let link = Link { allowance, ..known.link };
     let new = link.clone();
-    if !app(&people).registered(move |register| guardians::allow(register, &new)).await? {
+    if !app.registered(move |register| guardians::allow(register, &new)).await? {
         // It was ended meanwhile.
         return Err(nobody());
     }
-    app(&people).desk.logins_changed();
-    render(&people, Known { link, ..known }).await.map(Json)
+    app.desk.logins_changed();
+    render(&app, Known { link, ..known }).await
 }

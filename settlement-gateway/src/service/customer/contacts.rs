@@ -1,19 +1,28 @@
 //! Names that customers give to those whom they pay again. They stand beside those that phones have saved: whoever is kept on a
 //! phone is the same one here, by the same name.
 
-use super::{Customer, Me, app, payees};
-use crate::people::account::CONTACTS_MAX;
-use crate::people::{Here, People};
-use crate::problem::{Body, Problem};
-use crate::service::{accounts, parse};
-use axum::extract::State;
-use axum::{Extension, Json};
+use super::Who::Anybody;
+use super::{Call, Command, Customer, payees};
+use crate::problem::Problem;
+use crate::service::command::{change, read};
+use crate::service::{Service, accounts, parse};
 use hundi_api::counter::{Contact, Contacts, ForgetContact, KeepContact};
 use hundi_api::people::Contact as Held;
 use hundi_journal::account::CustomerId;
 use hundi_ledger::id::AuthorId;
 use hundi_node::pasted::pasted;
 use std::collections::BTreeSet;
+
+pub(super) fn commands() -> Vec<Command> {
+    vec![
+        read("/v1/contacts", "Whom the customer pays again.", list),
+        change(Anybody, "/v1/contacts", "Keep somebody under a name.", keep),
+        change(Anybody, "/v1/contacts/remove", "Forget such a name.", forget),
+    ]
+}
+
+/// People whom the bank keeps for one customer.
+pub(crate) const CONTACTS_MAX: usize = 200;
 
 /// A contact: of which own account, and whom it pays.
 struct Known {
@@ -23,9 +32,9 @@ struct Known {
 }
 
 /// The contacts of all accounts, by name, but for people at other banks: those are paid by phones alone.
-async fn known(people: &People, me: &Customer) -> Result<Vec<Known>, Problem> {
+async fn known(app: &Service, me: &Customer) -> Result<Vec<Known>, Problem> {
     let own: Vec<CustomerId> = me.accounts.iter().map(|(own, _)| *own).collect();
-    let held = app(people).registered(move |register| {
+    let held = app.registered(move |register| {
         let mut all = Vec::new();
         for own in own {
             all.extend(register.contacts(&own)?.into_iter().map(|held| (own, held)));
@@ -33,7 +42,7 @@ async fn known(people: &People, me: &Customer) -> Result<Vec<Known>, Problem> {
         Ok(all)
     });
     let held = held.await?;
-    let known = app(people).bank.ask(move |bank| {
+    let known = app.bank.ask(move |bank| {
         let payee = |text: &str| {
             let device = || {
                 let author = text.parse::<AuthorId>().ok().filter(|it| it.bank == bank.number())?;
@@ -53,13 +62,13 @@ async fn known(people: &People, me: &Customer) -> Result<Vec<Known>, Problem> {
 
 /// The one whom the customer calls so.
 pub(super) async fn called(
-    people: &People,
+    app: &Service,
     me: &Customer,
     name: &str,
 ) -> Result<Option<CustomerId>, Problem> {
     let wanted = pasted(name).to_lowercase();
     let is_it = |it: &Known| it.held.name.to_lowercase() == wanted;
-    let found = known(people, me).await?.into_iter().filter(is_it).map(|it| it.payee);
+    let found = known(app, me).await?.into_iter().filter(is_it).map(|it| it.payee);
     let found: BTreeSet<CustomerId> = found.collect();
     if found.len() > 1 {
         let detail =
@@ -69,7 +78,7 @@ pub(super) async fn called(
     Ok(found.first().copied())
 }
 
-fn render(mut known: Vec<Known>) -> Json<Contacts> {
+fn render(mut known: Vec<Known>) -> Contacts {
     let is_of_phone = |it: &Known| it.held.author.parse::<AuthorId>().is_ok();
     let on_phones = known.iter().filter(|it| is_of_phone(it)).map(|it| it.payee);
     let on_phones: BTreeSet<CustomerId> = on_phones.collect();
@@ -79,32 +88,25 @@ fn render(mut known: Vec<Known>) -> Json<Contacts> {
     let mut contacts: Vec<Contact> = known.into_iter().map(contact).collect();
     // Somebody with two phones may be kept twice.
     contacts.dedup();
-    Json(Contacts { contacts })
+    Contacts { contacts }
 }
 
-pub(super) async fn list(
-    State(people): Here,
-    Extension(me): Me,
-) -> Result<Json<Contacts>, Problem> {
-    known(&people, &me).await.map(render)
+async fn list(Call { app, by: me, .. }: Call) -> Result<Contacts, Problem> {
+    known(&app, &me).await.map(render)
 }
 
-pub(super) async fn keep(
-    State(people): Here,
-    Extension(me): Me,
-    Body(body): Body<KeepContact>,
-) -> Result<Json<Contacts>, Problem> {
+async fn keep(Call { app, by: me, .. }: Call, body: KeepContact) -> Result<Contacts, Problem> {
     let name = accounts::name(&body.name)?;
     // It tells who has an account here, as any look at the address book.
-    people.counter.looks_up(&me.key)?;
+    app.counter.looks_up(&me.key)?;
     let own = me.account(None)?.0;
     let currencies: Vec<_> = me.accounts.iter().map(|(_, row)| row.currency).collect();
-    let (payee, _) = payees::payee(&people, &me, &body.who, &currencies).await?.account;
+    let (payee, _) = payees::payee(&app, &me, &body.who, &currencies).await?.account;
     if me.has(&payee) {
         let detail = "this account is your own: it has a name already";
         return Err(Problem::input(detail).because("same-account"));
     }
-    let before = known(&people, &me).await?;
+    let before = known(&app, &me).await?;
     let same = |it: &&Known| it.held.name.to_lowercase() == name.to_lowercase();
     if let Some(other) = before.iter().find(|it| same(it) && it.payee != payee) {
         let detail = format!("you call somebody else {}: take another name", other.held.name);
@@ -119,29 +121,25 @@ pub(super) async fn keep(
     let new = is_new.then_some((own, new));
     let renamed = before.into_iter().filter(|it| it.payee == payee);
     let renamed = renamed.map(|it| (it.own, Held { name: name.clone(), ..it.held }));
-    change(&people, &me, renamed.chain(new).collect()).await
+    write(&app, &me, renamed.chain(new).collect()).await
 }
 
-pub(super) async fn forget(
-    State(people): Here,
-    Extension(me): Me,
-    Body(body): Body<ForgetContact>,
-) -> Result<Json<Contacts>, Problem> {
+async fn forget(Call { app, by: me, .. }: Call, body: ForgetContact) -> Result<Contacts, Problem> {
     let payee: CustomerId = parse(&body.account, "account")?;
-    let known = known(&people, &me).await?.into_iter().filter(|it| it.payee == payee);
+    let known = known(&app, &me).await?.into_iter().filter(|it| it.payee == payee);
     // One without a name is forgotten.
     let nameless = known.map(|it| (it.own, Held { name: String::new(), ..it.held }));
-    change(&people, &me, nameless.collect()).await
+    write(&app, &me, nameless.collect()).await
 }
 
-async fn change(
-    people: &People,
+async fn write(
+    app: &Service,
     me: &Customer,
     changed: Vec<(CustomerId, Held)>,
-) -> Result<Json<Contacts>, Problem> {
-    let change = app(people).registered(move |register| {
+) -> Result<Contacts, Problem> {
+    let change = app.registered(move |register| {
         changed.iter().try_for_each(|(own, contact)| register.change_contact(own, contact))
     });
     change.await?;
-    known(people, me).await.map(render)
+    known(app, me).await.map(render)
 }

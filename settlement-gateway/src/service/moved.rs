@@ -1,9 +1,8 @@
 //! What a customer's money did, with whom: paid by any of the customer's phones, received, given back, or moved at the counter.
 //! What is set aside for a limit stays the customer's, and is no movement.
 
-use super::codes;
+use super::{Service, sales};
 use crate::problem::Problem;
-use crate::service::Service;
 use hundi_api::people::Line;
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::Bank;
@@ -31,7 +30,7 @@ enum Other {
 }
 
 /// Where it is read, beside the bank's thread.
-pub(super) struct Known {
+pub(crate) struct Known {
     customer: CustomerId,
     past: Past,
     network: NetworkId,
@@ -41,7 +40,7 @@ pub(super) struct Known {
 }
 
 impl Known {
-    pub(super) fn read(bank: &Bank, customer: CustomerId, currency: Currency) -> Self {
+    pub(crate) fn read(bank: &Bank, customer: CustomerId, currency: Currency) -> Self {
         let phones = bank.customers().get(&customer).map(|held| held.authors.iter().copied());
         Self {
             customer,
@@ -89,7 +88,7 @@ impl Known {
             let (what, id) = match moved.key {
                 Key::Grant(..) | Key::Release(..) => return None,
                 Key::Operation(reference) => {
-                    let request = codes::request(&reference).map(|it| it.to_string());
+                    let request = sales::request(&reference).map(|it| it.to_string());
                     let line = Line { request, ..line(moved.at, "counter", moved.change) };
                     return Some((line, transfer(&reference)));
                 }
@@ -125,7 +124,7 @@ impl Known {
 }
 
 /// Newest first. Names are told of those who let payers read them, and of whoever pays or is paid at the counter.
-pub(super) async fn moved(app: &Service, known: Known) -> Result<Vec<Line>, Problem> {
+pub(crate) async fn moved(app: &Service, known: Known) -> Result<Vec<Line>, Problem> {
     let lines = app.stored(move |journal| {
         let lines = known.lines();
         let devices = lines.iter().filter_map(|(_, other)| match other {

@@ -1,15 +1,23 @@
 //! Standing rules between the accounts of whoever asks.
 
-use super::{Customer, Me, app};
+use super::Who::Anybody;
+use super::{Call, Command, Customer};
 use crate::own::{Circle, circle};
-use crate::people::{Here, People};
-use crate::problem::{Body, Problem};
+use crate::problem::Problem;
 use crate::register::rules;
+use crate::service::Service;
+use crate::service::command::{change, read};
 use crate::wire::rules::{RemoveRule, Rule, Rules, SetRule, When};
-use axum::extract::State;
-use axum::{Extension, Json};
 use hundi_ledger::money::Amount;
 use std::collections::BTreeSet;
+
+pub(super) fn commands() -> Vec<Command> {
+    vec![
+        read("/v1/rules", "Standing rules between own accounts.", list),
+        change(Anybody, "/v1/rules", "Keep an account above or below a limit.", set),
+        change(Anybody, "/v1/rules/remove", "Remove such a rule.", remove),
+    ]
+}
 
 /// Whoever logs in by a device alone has one account.
 fn holder(me: &Customer) -> Result<[u8; 16], Problem> {
@@ -20,10 +28,10 @@ fn holder(me: &Customer) -> Result<[u8; 16], Problem> {
     me.holder.as_ref().map(|holder| holder.id).ok_or_else(alone)
 }
 
-pub(super) async fn list(State(people): Here, Extension(me): Me) -> Result<Json<Rules>, Problem> {
-    let Ok(holder) = holder(&me) else { return Ok(Json(Rules { rules: Vec::new() })) };
-    let rules = app(&people).registered(move |register| rules::of(register, &holder)).await?;
-    Ok(Json(Rules { rules: own(&me)(rules) }))
+async fn list(Call { app, by: me, .. }: Call) -> Result<Rules, Problem> {
+    let Ok(holder) = holder(&me) else { return Ok(Rules { rules: Vec::new() }) };
+    let rules = app.registered(move |register| rules::of(register, &holder)).await?;
+    Ok(Rules { rules: own(&me)(rules) })
 }
 
 /// Without those of accounts that are closed, or somebody else's by now.
@@ -35,11 +43,7 @@ fn own(me: &Customer) -> impl Fn(Vec<Rule>) -> Vec<Rule> + Send + 'static {
     }
 }
 
-pub(super) async fn set(
-    State(people): Here,
-    Extension(me): Me,
-    Body(body): Body<SetRule>,
-) -> Result<Json<Rules>, Problem> {
+async fn set(Call { app, by: me, .. }: Call, body: SetRule) -> Result<Rules, Problem> {
     let (account, row) = me.account(Some(&body.account))?;
     let (other, other_row) = me.account(Some(&body.other))?;
     if account == other {
@@ -56,7 +60,7 @@ pub(super) async fn set(
     }
     let (account, other) = (account.to_string(), other.to_string());
     let new = Rule { account, when: body.when, currency: row.currency.code(), limit_minor, other };
-    change(&people, &me, move |mut rules| {
+    write(&app, &me, move |mut rules| {
         rules.retain(|it| it.account != new.account || it.when != new.when);
         let why = match circle(&rules, &new) {
             None => {
@@ -76,26 +80,22 @@ pub(super) async fn set(
     .await
 }
 
-pub(super) async fn remove(
-    State(people): Here,
-    Extension(me): Me,
-    Body(body): Body<RemoveRule>,
-) -> Result<Json<Rules>, Problem> {
+async fn remove(Call { app, by: me, .. }: Call, body: RemoveRule) -> Result<Rules, Problem> {
     let account = me.account(Some(&body.account))?.0.to_string();
-    change(&people, &me, move |mut rules| {
+    write(&app, &me, move |mut rules| {
         rules.retain(|it| it.account != account || it.when != body.when);
         Ok(rules)
     })
     .await
 }
 
-async fn change(
-    people: &People,
+async fn write(
+    app: &Service,
     me: &Customer,
     change: impl Fn(Vec<Rule>) -> Result<Vec<Rule>, Problem> + Send + 'static,
-) -> Result<Json<Rules>, Problem> {
+) -> Result<Rules, Problem> {
     let (holder, own) = (holder(me)?, own(me));
-    let changed = app(people)
+    let changed = app
         .registered(move |register| rules::change(register, &holder, |rules| change(own(rules))));
-    Ok(Json(Rules { rules: changed.await?? }))
+    Ok(Rules { rules: changed.await?? })
 }

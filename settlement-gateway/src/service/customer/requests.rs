@@ -1,18 +1,16 @@
 //! Requests for money: somebody asks, somebody else pays, says no, or lets it lapse.
 
-use super::key::{Key, Kind};
-use super::payments::{Transfer, check_open, check_tier, is_shop, key_used, transfer};
-use super::{Customer, Me, allowed, app, open_account, payees};
+use super::Who::Anybody;
+use super::key::Kind;
+use super::payments::{check_open, is_shop};
+use super::{Call, Command, Customer, open_account, payees};
 use crate::clock::now;
-use crate::people::{Here, People};
-use crate::problem::asked;
-use crate::problem::{Body, Problem};
+use crate::problem::Problem;
 use crate::register::counter::{self, Request as Held};
 use crate::service::cash::memo;
-use crate::service::{parse, transfers};
-use axum::extract::rejection::QueryRejection;
-use axum::extract::{Path, Query, State};
-use axum::{Extension, Json};
+use crate::service::command::{act, change, find};
+use crate::service::money::{Transfer, key_used, transfer};
+use crate::service::{Service, parse, transfers};
 use hundi_api::counter::{Answered, AskFor, Payment, Request, Requests};
 use hundi_journal::account::CustomerId;
 use hundi_ledger::money::Amount;
@@ -20,41 +18,46 @@ use hundi_node::api::window::Window;
 use hundi_node::money::parse_currency;
 use std::cmp::Reverse;
 
+pub(super) fn commands() -> Vec<Command> {
+    vec![
+        find("/v1/requests", "Who asks whom for money.", list),
+        change(Anybody, "/v1/requests", "Ask somebody for money.", ask).keyed(Kind::Request),
+        act(Anybody, "/v1/requests/{id}/accept", "Pay what was asked for.", accept),
+        act(Anybody, "/v1/requests/{id}/decline", "Say no.", decline),
+        act(Anybody, "/v1/requests/{id}/withdraw", "Take a request back.", withdraw),
+    ]
+}
+
 /// For how long a request can be paid, seconds: when nothing else is said, and at most.
 const WEEK: u64 = 7 * 24 * 3_600;
 const EXPIRES_MAX: u64 = 366 * 24 * 3_600;
 /// Requests of each kind in one answer, for whoever asks for no part.
 const REQUESTS_MAX: u64 = 100;
 
-pub(super) async fn ask(
-    State(people): Here,
-    Extension(me): Me,
-    key: Key,
-    Body(body): Body<AskFor>,
-) -> Result<Json<Request>, Problem> {
-    let id = key.reference(Kind::Request, &me);
+async fn ask(call: Call, body: AskFor) -> Result<Request, Problem> {
+    let (id, Call { app, by: me, .. }) = (call.number(None)?, call);
     let (amount, memo) = (body.amount_minor, memo(body.memo.clone())?.unwrap_or_default());
-    let asked = ask_now(&people, &me, id, body).await;
+    let asked = ask_now(&app, &me, id, body).await;
     if asked.is_err() {
         // Whoever got no answer hears of the request, whatever was changed since at the bank.
-        let held = app(&people).registered(move |register| counter::request(register, &id)).await?;
+        let held = app.registered(move |register| counter::request(register, &id)).await?;
         let is_same = |held: &Held| (held.amount, &held.memo) == (amount, &memo);
         if let Some(held) = held.filter(is_same) {
-            return render(&people, &me, held).await.map(Json);
+            return render(&app, &me, held).await;
         }
     }
     asked
 }
 
 async fn ask_now(
-    people: &People,
+    app: &Service,
     me: &Customer,
     id: [u8; 16],
     body: AskFor,
-) -> Result<Json<Request>, Problem> {
+) -> Result<Request, Problem> {
     let (payee, row) = me.account(body.to.as_deref())?;
-    people.counter.looks_up(&me.key)?;
-    let (payer, asked) = payees::payee(people, me, &body.from, &[row.currency]).await?.account;
+    app.counter.looks_up(&me.key)?;
+    let (payer, asked) = payees::payee(app, me, &body.from, &[row.currency]).await?.account;
     let amount = Amount::new(body.amount_minor)?;
     if amount.is_zero() {
         return Err(Problem::input("ask for more than nothing").because("amount"));
@@ -80,7 +83,7 @@ async fn ask_now(
         state: "open".to_owned(),
     };
     let asked = request.clone();
-    let kept = app(people).registered(move |register| {
+    let kept = app.registered(move |register| {
         counter::ask(register, &request)?;
         Ok(counter::request(register, &id)?.unwrap_or(request))
     });
@@ -89,18 +92,13 @@ async fn ask_now(
     if what(&kept) != what(&asked) {
         return Err(key_used("has asked for something else"));
     }
-    render(people, me, kept).await.map(Json)
+    render(app, me, kept).await
 }
 
-pub(super) async fn list(
-    State(people): Here,
-    Extension(me): Me,
-    window: Result<Query<Window>, QueryRejection>,
-) -> Result<Json<Requests>, Problem> {
-    let window = asked(window)?;
+async fn list(Call { app, by: me, .. }: Call, window: Window) -> Result<Requests, Problem> {
     let most = if window.is_all() { REQUESTS_MAX } else { i64::MAX as u64 };
     let own: Vec<CustomerId> = me.accounts.iter().map(|(customer, _)| *customer).collect();
-    let found = app(&people).registered(move |register| {
+    let found = app.registered(move |register| {
         let mut found = Vec::new();
         for account in &own {
             found.extend(counter::requests(register, account, most)?);
@@ -115,15 +113,15 @@ pub(super) async fn list(
     let (found, next) = window.of(found, |(id, _): &(String, _)| id)?;
     let mut requests = Vec::with_capacity(found.len());
     for (_, request) in found {
-        requests.push(render(&people, &me, request).await?);
+        requests.push(render(&app, &me, request).await?);
     }
-    Ok(Json(Requests { requests, next }))
+    Ok(Requests { requests, next })
 }
 
-async fn render(people: &People, me: &Customer, request: Held) -> Result<Request, Problem> {
+async fn render(app: &Service, me: &Customer, request: Held) -> Result<Request, Problem> {
     let incoming = me.accounts.iter().any(|(own, _)| *own == request.payer);
     let other = if incoming { request.payee } else { request.payer };
-    let name = open_account(people, other).await?.map(|row| row.name).unwrap_or_default();
+    let name = open_account(app, other).await?.map(|row| row.name).unwrap_or_default();
     let state = match &*request.state {
         "paid" => Answered::Paid,
         "declined" => Answered::Declined,
@@ -132,7 +130,7 @@ async fn render(people: &People, me: &Customer, request: Held) -> Result<Request
         _ => Answered::Open,
     };
     // Whoever can pay it wants to know.
-    let is_shop = incoming && state == Answered::Open && is_shop(people, other).await?;
+    let is_shop = incoming && state == Answered::Open && is_shop(app, other).await?;
     Ok(Request {
         id: CustomerId(request.id).to_string(),
         incoming,
@@ -149,18 +147,18 @@ async fn render(people: &People, me: &Customer, request: Held) -> Result<Request
 
 /// A request that whoever asks is on this side of, and how far it is.
 async fn own(
-    people: &People,
+    app: &Service,
     me: &Customer,
     id: &str,
     side: impl Fn(&Held) -> CustomerId,
 ) -> Result<(Held, Answered), Problem> {
     let number = parse::<CustomerId>(id, "request")?.0;
-    let found = app(people).registered(move |register| counter::request(register, &number)).await?;
+    let found = app.registered(move |register| counter::request(register, &number)).await?;
     let is_own = |held: &Held| me.accounts.iter().any(|(own, _)| *own == side(held));
     let found = found.filter(is_own);
     let missing = || Problem::not_found("there is no such request").because("no-request");
     let found = found.ok_or_else(missing)?;
-    let state = render(people, me, found.clone()).await?.state;
+    let state = render(app, me, found.clone()).await?.state;
     Ok((found, state))
 }
 
@@ -176,28 +174,27 @@ fn over(state: Answered) -> Problem {
 }
 
 /// Pays what was asked for: once, however often it is accepted.
-pub(super) async fn accept(
-    State(people): Here,
-    Extension(me): Me,
-    Path(id): Path<String>,
-) -> Result<Json<Payment>, Problem> {
-    let (request, state) = own(&people, &me, &id, |request| request.payer).await?;
-    match transfers::read(app(&people), request.id).await {
-        Err(none) if none.is_missing() => {}
+async fn accept(Call { app, by: me, at: id, .. }: Call) -> Result<Payment, Problem> {
+    let (request, state) = own(&app, &me, &id, |request| request.payer).await?;
+    let paid = match transfers::read(&app, request.id).await {
+        Err(none) if none.is_missing() => pay(&app, &me, &request, state).await?,
         // Whoever got no answer hears it, whatever was changed since at the bank.
-        paid => {
-            let (paid, id) = (paid?, request.id);
-            let answered =
-                app(&people).registered(move |register| counter::answer(register, &id, "paid"));
-            answered.await?;
-            return Ok(Json(paid));
-        }
-    }
-    if !matches!(state, Answered::Open | Answered::Paid) {
-        return Err(over(state));
-    }
-    if state == Answered::Open {
-        check_open(&people, request.payee).await?;
+        paid => paid?,
+    };
+    app.registered(move |register| counter::answer(register, &request.id, "paid")).await?;
+    Ok(paid)
+}
+
+async fn pay(
+    app: &Service,
+    me: &Customer,
+    request: &Held,
+    state: Answered,
+) -> Result<Payment, Problem> {
+    match state {
+        Answered::Open => check_open(app, request.payee).await?,
+        Answered::Paid => {}
+        _ => return Err(over(state)),
     }
     let paid = Transfer {
         reference: request.id,
@@ -205,48 +202,34 @@ pub(super) async fn accept(
         to: request.payee,
         currency: parse_currency(&request.currency).map_err(Problem::conflict)?,
         amount: Amount::new(request.amount)?,
+        memo: Some(request.memo.clone()).filter(|memo| !memo.is_empty()),
     };
-    check_tier(&me, paid.amount, paid.currency)?;
-    allowed::check(&people, &me, &paid).await?;
-    let memo = Some(request.memo).filter(|memo| !memo.is_empty());
-    let done = transfer(&people, &me, paid, memo).await?;
-    let answered =
-        app(&people).registered(move |register| counter::answer(register, &request.id, "paid"));
-    answered.await?;
-    Ok(done)
+    transfer(app, me, &paid).await
 }
 
-pub(super) async fn decline(
-    State(people): Here,
-    Extension(me): Me,
-    Path(id): Path<String>,
-) -> Result<Json<Request>, Problem> {
-    let (request, state) = own(&people, &me, &id, |request| request.payer).await?;
-    answer(&people, &me, request, state, "declined").await
+async fn decline(Call { app, by: me, at: id, .. }: Call) -> Result<Request, Problem> {
+    let (request, state) = own(&app, &me, &id, |request| request.payer).await?;
+    answer(&app, &me, request, state, "declined").await
 }
 
-pub(super) async fn withdraw(
-    State(people): Here,
-    Extension(me): Me,
-    Path(id): Path<String>,
-) -> Result<Json<Request>, Problem> {
-    let (request, state) = own(&people, &me, &id, |request| request.payee).await?;
-    answer(&people, &me, request, state, "withdrawn").await
+async fn withdraw(Call { app, by: me, at: id, .. }: Call) -> Result<Request, Problem> {
+    let (request, state) = own(&app, &me, &id, |request| request.payee).await?;
+    answer(&app, &me, request, state, "withdrawn").await
 }
 
 async fn answer(
-    people: &People,
+    app: &Service,
     me: &Customer,
     request: Held,
     state: Answered,
     word: &'static str,
-) -> Result<Json<Request>, Problem> {
+) -> Result<Request, Problem> {
     if state != Answered::Open && request.state != word {
         return Err(over(state));
     }
     let id = request.id;
-    let answered = app(people).registered(move |register| counter::answer(register, &id, word));
+    let answered = app.registered(move |register| counter::answer(register, &id, word));
     answered.await?;
     let state = word.to_owned();
-    render(people, me, Held { state, ..request }).await.map(Json)
+    render(app, me, Held { state, ..request }).await
 }

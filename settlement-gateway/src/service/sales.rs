@@ -1,16 +1,10 @@
 //! Codes of phones that are paid at the counter. The books know which request such a payment has answered: the code of one sale
 //! takes one payment, whoever pays and in whichever way, and the payee's phone hears that it was paid.
 
-use super::Here;
-use super::account::asks;
+use super::Service;
 use crate::clock::now;
-use crate::problem::{Body, Problem};
+use crate::problem::Problem;
 use crate::register::{Register, sales};
-use crate::service::{Service, parse};
-use axum::Json;
-use axum::extract::State;
-use hundi_api::Done;
-use hundi_api::people::Question;
 use hundi_journal::payments::Payment;
 use hundi_journal::state::{Opened, Standing};
 use hundi_ledger::id::{PublicKey, RequestId};
@@ -108,14 +102,13 @@ pub(super) fn sold(asked: &PaymentRequest) -> Problem {
 }
 
 /// A phone has taken a request back: nobody pays it at the counter any more.
-pub(super) async fn withdraw(
-    State(people): Here,
-    Body(question): Body<Question>,
-) -> Result<Json<Done>, Problem> {
-    let (author, _) = asks(&people, &question).await?;
-    let request = parse::<RequestId>(question.about.as_deref().unwrap_or_default(), "request")?;
-    let (sale, at) = (withdrawn(&author.key, &request), now());
+pub(crate) async fn withdraw(
+    app: &Service,
+    payee: &PublicKey,
+    request: &RequestId,
+) -> Result<(), Problem> {
+    let (sale, at) = (withdrawn(payee, request), now());
     let earlier = at.saturating_sub(2 * SALE_SECONDS);
-    let noted = move |register: &dyn Register| sales::withdraw(register, &sale, at, earlier);
-    people.app.registered(noted).await.map(|()| Json(Done {}))
+    app.registered(move |register: &dyn Register| sales::withdraw(register, &sale, at, earlier))
+        .await
 }

@@ -1,30 +1,32 @@
 //! Giving back online what was received: all of it, or a part.
 
-use super::key::{Key, Kind};
-use super::payments::{check_open, key_used, own, refused};
-use super::{Me, app};
+use super::Who::Anybody;
+use super::key::Kind;
+use super::payments::{check_open, own};
+use super::{Call, Command};
 use crate::bank::handle::AskBankError;
-use crate::people::{Here, People};
-use crate::problem::{Body, Problem};
+use crate::problem::Problem;
 use crate::register::counter::{self, Part};
-use crate::service::{parse, transfers};
-use axum::extract::{Path, State};
-use axum::{Extension, Json};
+use crate::service::command::change;
+use crate::service::money::{self, key_used, refused};
+use crate::service::{Service, parse, transfers};
 use hundi_api::counter::{GiveBack, Payment};
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::HandleError;
-use hundi_journal::input::{Input, Operation, OperationKind, PARTS_MAX, is_part, part_of};
+use hundi_journal::input::{Operation, OperationKind, PARTS_MAX, is_part, part_of};
 use hundi_journal::operation::OperateError;
 use hundi_ledger::money::Amount;
 
-pub(super) async fn give_back(
-    State(people): Here,
-    Extension(me): Me,
-    key: Key,
-    Path(id): Path<String>,
-    Body(body): Body<GiveBack>,
-) -> Result<Json<Payment>, Problem> {
-    let (paid, transfer) = own(&people, &me, &id).await?;
+pub(super) fn commands() -> Vec<Command> {
+    vec![
+        change(Anybody, "/v1/payments/{id}/refunds", "Give back what was received.", give_back)
+            .keyed(Kind::Refund),
+    ]
+}
+
+async fn give_back(call: Call, body: GiveBack) -> Result<Payment, Problem> {
+    let (key, Call { app, by: me, at: id, .. }) = (call.number(None)?, call);
+    let (paid, transfer) = own(&app, &me, &id).await?;
     if is_part(&transfer) {
         // Else whoever may not pay would pay so.
         let detail = "this was given back already: pay anew";
@@ -34,15 +36,13 @@ pub(super) async fn give_back(
     let mut own = me.accounts.iter().chain(&me.closed);
     let (_, row) = own.find(|(own, _)| own.to_string() == paid.to).ok_or_else(not_payee)?;
     let currency = row.currency;
-    let key = key.reference(Kind::Refund, &me);
     let left = paid.amount_minor.saturating_sub(paid.returned_minor);
     let amount = Amount::new(body.amount_minor.unwrap_or(left))?;
     let asked = body.amount_minor.unwrap_or(0);
     if body.amount_minor == Some(0) {
         return Err(Problem::input("give back more than nothing").because("amount"));
     }
-    let part =
-        app(&people).registered(move |register| counter::part(register, &transfer, key, asked));
+    let part = app.registered(move |register| counter::part(register, &transfer, key, asked));
     let part = match part.await? {
         Part::Its(part) => part,
         Part::KeyUsed => return Err(key_used("has given something else back")),
@@ -52,31 +52,31 @@ pub(super) async fn give_back(
         }
     };
     let reference = part_of(&transfer, part);
-    let done = match transfers::made(app(&people), reference).await? {
+    let done = match transfers::made(&app, reference).await? {
         // The same request again, by whoever got no answer.
         Some(_) => Ok(()),
         None => {
             let kind = OperationKind::GiveBack { transfer, part };
             let operation = Operation { kind, currency, amount, reference };
             match me.account(Some(&paid.to)) {
-                Ok(_) => return_to(&people, &paid, left, operation).await,
+                Ok(_) => return_to(&app, &paid, left, operation).await,
                 Err(_) => Err((not_payee(), true)),
             }
         }
     };
     if let Err((problem, is_free)) = done {
         if is_free {
-            app(&people).registered(move |register| counter::leave_part(register, key)).await?;
+            app.registered(move |register| counter::leave_part(register, key)).await?;
         }
         return Err(problem);
     }
-    let paid = transfers::read(app(&people), transfer).await?;
-    Ok(Json(Payment { refund: Some(CustomerId(reference).to_string()), ..paid }))
+    let paid = transfers::read(&app, transfer).await?;
+    Ok(Payment { refund: Some(CustomerId(reference).to_string()), ..paid })
 }
 
 /// Gives something back. Whoever is refused hears also whether it is certain that nothing was moved.
 async fn return_to(
-    people: &People,
+    app: &Service,
     paid: &Payment,
     left: u64,
     operation: Operation,
@@ -86,9 +86,9 @@ async fn return_to(
         let detail = "all of it was given back already";
         return Err(nothing(Problem::conflict(detail).because("returned")));
     }
-    check_open(people, parse(&paid.from, "account").map_err(nothing)?).await.map_err(nothing)?;
+    check_open(app, parse(&paid.from, "account").map_err(nothing)?).await.map_err(nothing)?;
     let currency = operation.currency;
-    let Err(error) = app(people).bank.handle(vec![Input::Operate(operation)]).await else {
+    let Err(error) = money::operate(app, operation, None, None).await.map_err(nothing)? else {
         return Ok(());
     };
     let AskBankError::Refused(HandleError::Operate(why)) = &error else {

@@ -1,0 +1,5 @@
+//! Pages are part of the program: it is built anew when their folders get or lose a file.
+
+fn main() {
+    println!("cargo::rerun-if-changed=page");
+}

@@ -1,0 +1,58 @@
+//! Pages that are part of a program. All files of a page's folder are served: nobody lists them.
+
+use include_dir::{Dir, include_dir};
+use std::collections::BTreeMap;
+
+/// The wallet of every device: whoever makes a page for phones begins with its files.
+pub static WALLET: Page = Page(include_dir!("$CARGO_MANIFEST_DIR/page"));
+
+/// The files of one page.
+#[derive(Debug)]
+pub struct Page(pub Dir<'static>);
+
+/// The texts of one language, by their names.
+pub type Words = BTreeMap<String, String>;
+
+impl Page {
+    /// What is in a file.
+    pub fn file(&'static self, name: &str) -> Option<&'static [u8]> {
+        self.0.get_file(name).map(|file| file.contents())
+    }
+
+    /// All files, with their names.
+    pub fn files(&'static self) -> BTreeMap<&'static str, &'static [u8]> {
+        let (mut folders, mut files) = (vec![&self.0], BTreeMap::new());
+        while let Some(folder) = folders.pop() {
+            folders.extend(folder.dirs());
+            files
+                .extend(folder.files().filter_map(|it| Some((it.path().to_str()?, it.contents()))));
+        }
+        files
+    }
+
+    /// Its texts in each language that it has, English first.
+    pub fn languages(&'static self) -> Vec<(&'static str, Words)> {
+        let language = |(name, bytes): (&'static str, &[u8])| {
+            let tag = name.strip_prefix("words/")?.strip_suffix(".json")?;
+            Some((tag, serde_json::from_slice(bytes).ok()?))
+        };
+        let mut all: Vec<_> = self.files().into_iter().filter_map(language).collect();
+        all.sort_by_key(|(tag, _)| *tag != "en");
+        all
+    }
+}
+
+/// What a file is to a browser.
+pub fn kind(name: &str) -> &'static str {
+    match name.rsplit_once('.').map_or("", |(_, ending)| ending) {
+        "html" => "text/html; charset=utf-8",
+        "css" => "text/css; charset=utf-8",
+        "js" => "text/javascript; charset=utf-8",
+        "json" => "application/json",
+        "webmanifest" => "application/manifest+json",
+        "svg" => "image/svg+xml",
+        "png" => "image/png",
+        "wasm" => "application/wasm",
+        _ => "application/octet-stream",
+    }
+}

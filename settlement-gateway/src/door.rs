@@ -1,0 +1,115 @@
+//! The door for commands: over HTTP, one handler answers them all, at the staff's address and at the customers'.
+
+use crate::problem::{Problem, Whole, json};
+use crate::service::asker::Asker;
+use crate::service::command::{Call, Caller, Command, Takes};
+use crate::service::customer::{self, Me, key};
+use crate::service::{COMMANDS, Service, noted};
+use crate::wire::deeds::REASON_HEADER;
+use axum::RequestExt;
+use axum::extract::{DefaultBodyLimit, FromRequest, Path, Request};
+use axum::http::header;
+use axum::response::{IntoResponse, Response};
+use hundi_node::api::described::{File, Routes, Schemas};
+use std::sync::Arc;
+
+/// A route for each command of the staff. A layer around them says who asks.
+pub(crate) fn for_staff<S: Clone + Send + Sync + 'static>(app: &Arc<Service>) -> Routes<S> {
+    routes(&COMMANDS, app, of_staff)
+}
+
+/// The same for customers.
+pub(crate) fn for_customers<S: Clone + Send + Sync + 'static>(app: &Arc<Service>) -> Routes<S> {
+    routes(&customer::COMMANDS, app, of_customer)
+}
+
+async fn of_staff(
+    command: &Command,
+    call: Call<Asker>,
+    request: Request,
+) -> Result<Vec<u8>, Problem> {
+    // The machine's owner may say why, too.
+    let is_noted = command.is_change && !command.is_direct && !call.by.is_staff();
+    let reason = request.headers().get(REASON_HEADER).filter(|_| is_noted);
+    let reason = reason.map(|said| String::from_utf8_lossy(said.as_bytes()).trim().to_owned());
+    let came = came(command.takes, request).await?;
+    match reason {
+        Some(reason) => noted::answer(command, call, came, reason).await,
+        None => command.answer(call, came).await,
+    }
+}
+
+async fn of_customer(
+    command: &Command<Me>,
+    call: Call<Me>,
+    request: Request,
+) -> Result<Vec<u8>, Problem> {
+    let key = request.headers().get(key::HEADER).map(|key| key.as_bytes());
+    let number = command.keyed.map(|kind| kind.number(key, &call.by)).transpose()?;
+    command.answer(Call { number, ..call }, came(command.takes, request).await?).await
+}
+
+fn routes<S, By, F>(
+    commands: &'static [Command<By>],
+    app: &Arc<Service>,
+    answer: fn(&'static Command<By>, Call<By>, Request) -> F,
+) -> Routes<S>
+where
+    S: Clone + Send + Sync + 'static,
+    By: Caller,
+    F: Future<Output = Result<Vec<u8>, Problem>> + Send + 'static,
+{
+    commands.iter().fold(Routes::guarded(), |all, command| {
+        let told = |operation, schemas: &mut Schemas| {
+            let operation = (command.told)(operation, schemas);
+            if command.keyed.is_some() { key::describe(operation) } else { operation }
+        };
+        let app = Arc::clone(app);
+        all.told(command.is_change, command.path, command.what, told, move |mut request, _| {
+            let app = Arc::clone(&app);
+            async move {
+                match call(command, app, &mut request).await {
+                    Ok(call) => respond(command.gives_file, answer(command, call, request).await),
+                    Err(refused) => refused,
+                }
+            }
+        })
+    })
+}
+
+/// Who asks and what the path names, if that one may.
+async fn call<By: Caller>(
+    command: &Command<By>,
+    app: Arc<Service>,
+    request: &mut Request,
+) -> Result<Call<By>, Response> {
+    let by = request.extensions().get::<By>().cloned();
+    let by = by.ok_or_else(|| Problem::defect("nobody asks").into_response())?;
+    by.may(command).map_err(IntoResponse::into_response)?;
+    let ids = request.extract_parts::<Path<Vec<(String, String)>>>().await;
+    let Path(ids) = ids.map_err(IntoResponse::into_response)?;
+    let at = ids.into_iter().next().map(|(_, id)| id).unwrap_or_default();
+    Ok(Call { app, by, at, number: None })
+}
+
+fn respond(is_file: bool, answer: Result<Vec<u8>, Problem>) -> Response {
+    match answer {
+        Ok(file) if is_file => File(file).into_response(),
+        Ok(json) => ([(header::CONTENT_TYPE, "application/json")], json).into_response(),
+        Err(refused) => refused.into_response(),
+    }
+}
+
+/// What came with a request, besides its path.
+async fn came(takes: Takes, mut request: Request) -> Result<Vec<u8>, Problem> {
+    let whole = match takes {
+        Takes::Query => return Ok(request.uri().query().unwrap_or_default().into()),
+        Takes::Json => json(request).await?,
+        Takes::JsonOrNothing => Whole::from_request(request, &()).await?,
+        Takes::File(bytes_max) => {
+            DefaultBodyLimit::max(bytes_max).apply(&mut request);
+            Whole::from_request(request, &()).await?
+        }
+    };
+    Ok(whole.into())
+}

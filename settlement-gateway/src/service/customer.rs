@@ -1,0 +1,240 @@
+//! What customers ask their bank, and have done: who is behind a login, and a file for each subject, with its commands on top.
+
+pub(crate) mod accounts;
+pub(super) mod allowed;
+pub(crate) mod contacts;
+pub(crate) mod devices;
+pub(crate) mod guardians;
+pub(crate) mod key;
+pub(crate) mod memory;
+mod payees;
+mod payments;
+mod refunds;
+mod requests;
+mod rules;
+
+use super::command::{self, Caller};
+use super::{Service, parse};
+use crate::clock::now;
+use crate::passkeys::Owner;
+use crate::problem::Problem;
+use crate::register::holders::{self, Holder, State as Standing};
+use crate::register::{Register, logins as known, notes};
+use crate::store::{AccountRow, StoreError};
+use allowed::Bounds;
+use blake3::Hash;
+use hundi_api::counter::Holder as Told;
+use hundi_journal::account::CustomerId;
+use memory::Hash8;
+use std::sync::{Arc, LazyLock};
+
+/// Everything that customers ask for, and have done.
+pub(crate) static COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
+    let subjects = [
+        accounts::commands(),
+        contacts::commands(),
+        devices::commands(),
+        guardians::commands(),
+        payments::commands(),
+        refunds::commands(),
+        requests::commands(),
+        rules::commands(),
+    ];
+    subjects.into_iter().flatten().collect()
+});
+
+/// The customer who asks.
+pub(crate) type Me = Arc<Customer>;
+type Call = command::Call<Me>;
+type Command = command::Command<Me>;
+
+/// How tokens of those begin who have shown more than a device. The bank knows only whole tokens: nobody gives one another
+/// beginning.
+pub(crate) const OF_OWNER: &str = "owner-";
+
+/// Which customers may ask for something.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Who {
+    /// Whoever is logged in.
+    Anybody,
+    /// Whoever has shown more than a device: somebody who has found a phone changes nothing about the others.
+    Owner,
+}
+
+impl Caller for Me {
+    type Role = Who;
+    const READER: Who = Who::Anybody;
+
+    fn may(&self, command: &Command) -> Result<(), Problem> {
+        if command.role == Who::Anybody || self.is_owner {
+            return Ok(());
+        }
+        let detail = "log in with your password or a passkey for that. A newer phone of yours reports an older one lost in its wallet, under \"Your account\"; else go to your bank";
+        Err(Problem::forbidden(detail).because("no-password"))
+    }
+}
+
+/// Who has logged in.
+#[derive(Clone, Debug)]
+pub(crate) struct Customer {
+    /// What the register knows the logins by, and this one.
+    pub(crate) key: String,
+    login: Hash8,
+    /// Whether this login is the customer's own for sure: by a password, a passkey or the bank's link. A device may have
+    /// been found.
+    is_owner: bool,
+    /// None for whoever logs in by a device alone.
+    holder: Option<Holder>,
+    /// The open ones, the first one first.
+    accounts: Vec<(CustomerId, AccountRow)>,
+    /// Only statements have them.
+    closed: Vec<(CustomerId, AccountRow)>,
+    bounds: Bounds,
+}
+
+impl Customer {
+    /// What the bank calls the customer.
+    fn name(&self) -> String {
+        let of_account = || self.accounts.first().map(|(_, row)| row.name.clone());
+        self.holder.as_ref().map(|it| it.name.clone()).or_else(of_account).unwrap_or_default()
+    }
+
+    /// Whoever logs in by a device alone adds no passkey: it would outlive a device that is lost.
+    pub(crate) fn owner(&self) -> Option<Owner> {
+        let Holder { phone, name, .. } = self.holder.as_ref().filter(|_| self.is_owner)?;
+        let (who, login) = (self.key.clone(), phone.as_str().to_owned());
+        Some(Owner { who, login, name: name.clone() })
+    }
+
+    /// Whether an account is one of the customer's.
+    pub(super) fn has(&self, account: &CustomerId) -> bool {
+        self.accounts.iter().any(|(own, _)| own == account)
+    }
+
+    /// Whoever has a device was checked when it joined.
+    fn tier(&self) -> u8 {
+        self.holder.as_ref().map_or(DEVICE_TIER, |holder| holder.tier)
+    }
+
+    /// The most that one payment may be, in major units.
+    fn payment_max(&self) -> Option<u64> {
+        PAYMENT_MAX.get(usize::from(self.tier())).copied().flatten()
+    }
+
+    /// What the customer is told of that.
+    pub(crate) fn told(&self) -> Told {
+        Told {
+            name: self.name(),
+            phone: self.holder.as_ref().map(|holder| holder.phone.as_str().to_owned()),
+            tier: self.tier(),
+            payment_max: self.payment_max(),
+            pays_from: self.bounds.pays_from.filter(|from| *from > now()),
+        }
+    }
+
+    /// The own account that a request names, or the first one: what a program asks for means the same when the customer gets
+    /// another account.
+    fn account(&self, text: Option<&str>) -> Result<&(CustomerId, AccountRow), Problem> {
+        let none = || Problem::conflict("you have no account yet").because("no-account");
+        let Some(text) = text else { return self.accounts.first().ok_or_else(none) };
+        let wanted: CustomerId = parse(text, "account")?;
+        let own = self.accounts.iter().find(|(customer, _)| *customer == wanted);
+        // Whether somebody else has it is nobody's business.
+        own.ok_or_else(|| Problem::not_found("you have no such account").because("no-account"))
+    }
+}
+
+/// The tier of whoever joined with a device, at the bank's own counter.
+const DEVICE_TIER: u8 = 2;
+
+/// The most that one payment may be for each tier, in major units; none is no bound.
+const PAYMENT_MAX: [Option<u64>; 4] = [Some(500), Some(10_000), Some(100_000), None];
+
+/// Whose token it is.
+pub(crate) async fn logged_in(app: &Service, token: Option<&str>) -> Result<Me, Problem> {
+    let unknown = || Problem::unauthorised("log in again").because("no-login");
+    let token = token.ok_or_else(unknown)?;
+    let is_owner = token.starts_with(OF_OWNER);
+    let token = *blake3::hash(token.as_bytes()).as_bytes();
+    let changes = app.desk.changes_of_logins();
+    if let Some((known, customer)) = app.counter.logins.get(&token)
+        && known == changes
+    {
+        return Ok(customer);
+    }
+    let found = app.registered(move |register| {
+        let hash = Hash::from_bytes(token);
+        let Some((key, _)) = known::logged_in(register, hash, now())? else { return Ok(None) };
+        let (holder, customers, bounds) = if let Some(id) = id_of(&key, "holder:") {
+            let holder = holders::one(register, &id.0)?;
+            let Some(holder) = holder.filter(|it| it.state == Standing::Active) else {
+                return Ok(None);
+            };
+            let customers = holders::held(register, &holder.id)?;
+            let bounds = Bounds::of(register, &holder.id)?;
+            (Some(holder), customers, bounds)
+        } else if let Some(customer) = id_of(&key, "account:") {
+            if holders::holder_of(register, &customer)?.is_some()
+                || holders::is_shut(register, &customer)?
+            {
+                // Since this login the customer got another one, and what the bank says of it.
+                return Ok(None);
+            }
+            (None, vec![customer], Bounds::default())
+        } else {
+            return Ok(None);
+        };
+        let accounts = open(register, customers.clone())?;
+        let is_open = |customer: &CustomerId| accounts.iter().any(|(open, _)| open == customer);
+        let mut closed = Vec::new();
+        for customer in customers.into_iter().filter(|it| !is_open(it)) {
+            closed.extend(register.account(&customer)?.map(|row| (customer, row)));
+        }
+        let login = token;
+        Ok(Some(Arc::new(Customer { key, login, is_owner, holder, accounts, closed, bounds })))
+    });
+    let customer = found.await?.ok_or_else(unknown)?;
+    app.counter.logins.keep(token, (changes, Arc::clone(&customer)));
+    Ok(customer)
+}
+
+/// Those accounts that are not closed.
+fn open(
+    register: &dyn Register,
+    customers: Vec<CustomerId>,
+) -> Result<Vec<(CustomerId, AccountRow)>, StoreError> {
+    let mut accounts = Vec::with_capacity(customers.len());
+    for customer in customers {
+        if notes::closed(register, &customer)?.is_none() {
+            accounts.extend(register.account(&customer)?.map(|row| (customer, row)));
+        }
+    }
+    Ok(accounts)
+}
+
+fn id_of(key: &str, kind: &str) -> Option<CustomerId> {
+    key.strip_prefix(kind)?.parse().ok()
+}
+
+/// An account that can be paid, by its number.
+pub(super) async fn open_account(
+    app: &Service,
+    customer: CustomerId,
+) -> Result<Option<AccountRow>, Problem> {
+    // One that was closed here counts as closed at once.
+    let changes = app.desk.changes_of_logins();
+    if let Some((known, row)) = app.counter.accounts.get(&customer)
+        && known == changes
+    {
+        return Ok(Some(row));
+    }
+    let row = app.registered(move |register| {
+        let is_closed = notes::closed(register, &customer)?.is_some();
+        Ok(register.account(&customer)?.filter(|_| !is_closed))
+    });
+    let row = row.await?;
+    if let Some(row) = &row {
+        app.counter.accounts.keep(customer, (changes, row.clone()));
+    }
+    Ok(row)
+}

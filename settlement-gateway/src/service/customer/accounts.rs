@@ -1,0 +1,50 @@
+//! What a customer has, and what it did.
+
+use super::{Call, Command, Customer};
+use crate::problem::Problem;
+use crate::service::Service;
+use crate::service::command::read;
+use crate::store::AccountRow;
+use hundi_api::counter::{Account, Accounts};
+use hundi_journal::account::CustomerId;
+use hundi_node::pasted;
+
+pub(super) fn commands() -> Vec<Command> {
+    vec![read("/v1/accounts", "Own accounts, with what can be paid online and offline.", list)]
+}
+
+async fn list(Call { app, by: me, .. }: Call) -> Result<Accounts, Problem> {
+    Ok(Accounts { accounts: render(&app, me.accounts.clone()).await? })
+}
+
+/// What accounts hold, as their owner sees it.
+pub(super) async fn render(
+    app: &Service,
+    rows: Vec<(CustomerId, AccountRow)>,
+) -> Result<Vec<Account>, Problem> {
+    let shown = app.bank.ask(move |bank| {
+        let account = |(customer, row)| {
+            let held = crate::service::accounts::render(bank, &customer, &row);
+            Account {
+                account: held.account,
+                name: held.name,
+                currency: held.currency,
+                balance_minor: held.balance_minor,
+                offline_minor: held.reserved_minor,
+                pending_minor: held.pending_minor,
+            }
+        };
+        rows.into_iter().map(account).collect()
+    });
+    Ok(shown.await?)
+}
+
+/// The accounts that a statement is of: one, or `all`, closed ones among them.
+pub(crate) fn to_read(me: &Customer, text: &str) -> Result<Vec<(CustomerId, AccountRow)>, Problem> {
+    if text == "all" {
+        return Ok(me.accounts.iter().chain(&me.closed).cloned().collect());
+    }
+    let wanted: Option<CustomerId> = pasted::parse(text).ok();
+    let closed = me.closed.iter().find(|(closed, _)| Some(*closed) == wanted);
+    Ok(vec![closed.map_or_else(|| me.account(Some(text)), Ok)?.clone()])
+}

@@ -1,0 +1,97 @@
+//! What the counter remembers for a moment: who is logged in, which accounts are open, and how much somebody has asked.
+
+use super::Me;
+use crate::problem::Problem;
+use crate::store::AccountRow;
+use governor::clock::{Clock, DefaultClock};
+use governor::{DefaultKeyedRateLimiter, Quota, RateLimiter};
+use hundi_journal::account::CustomerId;
+use std::collections::BTreeMap;
+use std::num::NonZeroU32;
+use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+/// For how long an answer about a login or an account is good while nothing has changed here; and where other gateways may change
+/// it.
+const LOGIN_FRESH: Duration = Duration::from_secs(60);
+const LOGIN_FRESH_SHARED: Duration = Duration::from_secs(1);
+/// Answers that are kept: as many customers as pay within minutes.
+const KEPT_MAX: usize = 100_000;
+/// Payees whom one customer may look up in a minute: more than anybody pays, and too few to copy an address book.
+const LOOKUPS_PER_MINUTE: NonZeroU32 = NonZeroU32::new(30).unwrap();
+/// Labels that one customer may change in a minute: each is written to the bank's disk.
+const LABELS_PER_MINUTE: NonZeroU32 = NonZeroU32::new(30).unwrap();
+
+/// Answers that are read again and again.
+#[derive(Debug)]
+pub(super) struct Recent<K, V> {
+    fresh: Duration,
+    held: Mutex<BTreeMap<K, (Instant, V)>>,
+}
+
+impl<K: Ord, V: Clone> Recent<K, V> {
+    fn new(fresh: Duration) -> Self {
+        Self { fresh, held: Mutex::default() }
+    }
+
+    pub(super) fn get(&self, key: &K) -> Option<V> {
+        let held = self.held.lock().unwrap_or_else(PoisonError::into_inner);
+        held.get(key)
+            .filter(|(since, _)| since.elapsed() < self.fresh)
+            .map(|(_, value)| value.clone())
+    }
+
+    pub(super) fn keep(&self, key: K, value: V) {
+        let mut held = self.held.lock().unwrap_or_else(PoisonError::into_inner);
+        if held.len() >= KEPT_MAX {
+            // All of it is asked for again soon enough.
+            held.clear();
+        }
+        held.insert(key, (Instant::now(), value));
+    }
+}
+
+/// See the module.
+#[derive(Debug)]
+pub(crate) struct Counter {
+    /// With how often logins had changed by then.
+    pub(super) logins: Recent<Hash8, (u64, Me)>,
+    /// With the same.
+    pub(super) accounts: Recent<CustomerId, (u64, AccountRow)>,
+    lookups: DefaultKeyedRateLimiter<String>,
+    labels: DefaultKeyedRateLimiter<String>,
+}
+
+/// A token's hash, as something that can be ordered.
+pub(super) type Hash8 = [u8; 32];
+
+impl Counter {
+    /// `is_shared` says whether other gateways have the same register.
+    pub(crate) fn new(is_shared: bool) -> Self {
+        let fresh = if is_shared { LOGIN_FRESH_SHARED } else { LOGIN_FRESH };
+        let lookups = RateLimiter::keyed(Quota::per_minute(LOOKUPS_PER_MINUTE));
+        let labels = RateLimiter::keyed(Quota::per_minute(LABELS_PER_MINUTE));
+        let (logins, accounts) = (Recent::new(fresh), Recent::new(fresh));
+        Self { logins, accounts, lookups, labels }
+    }
+
+    /// Notes that somebody looks up a payee.
+    pub(super) fn looks_up(&self, who: &str) -> Result<(), Problem> {
+        count(&self.lookups, who, "you have looked up many people: try again in a minute")
+    }
+
+    /// Notes that somebody labels a device.
+    pub(super) fn labels(&self, who: &str) -> Result<(), Problem> {
+        count(&self.labels, who, "you have changed many names: try again in a minute")
+    }
+}
+
+/// Counts what somebody does, and refuses what is too much.
+fn count(done: &DefaultKeyedRateLimiter<String>, who: &str, detail: &str) -> Result<(), Problem> {
+    if done.len() >= KEPT_MAX {
+        done.retain_recent();
+    }
+    done.check_key(&who.to_owned()).map_err(|early| {
+        Problem::too_many(detail, early.wait_time_from(DefaultClock::default().now()))
+    })
+}

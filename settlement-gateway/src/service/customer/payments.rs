@@ -1,0 +1,190 @@
+//! Payments online: to whom, and how much.
+
+use super::Who::Anybody;
+use super::key::Kind;
+use super::{Call, Command, Customer, open_account, payees};
+use crate::problem::Problem;
+use crate::register::notes;
+use crate::service::command::{change, read};
+use crate::service::money::{Transfer, transfer};
+use crate::service::{Service, cash, parse, sales, transfers};
+use crate::store::AccountRow;
+use hundi_api::counter::{Pay, Payee, Payment};
+use hundi_journal::account::CustomerId;
+use hundi_ledger::money::{Amount, Currency};
+use hundi_node::money::parse_currency;
+
+pub(super) fn commands() -> Vec<Command> {
+    vec![
+        read("/v1/payees/{who}", "Whom a number belongs to.", payee),
+        change(Anybody, "/v1/payments", "Pay somebody.", pay).keyed(Kind::Payment),
+        read("/v1/payments/{id}", "A payment.", show),
+    ]
+}
+
+async fn payee(Call { app, by: me, at: who, .. }: Call) -> Result<Payee, Problem> {
+    app.counter.looks_up(&me.key)?;
+    let own: Vec<Currency> = me.accounts.iter().map(|(_, row)| row.currency).collect();
+    let found = payees::payee(&app, &me, &who, &own).await?;
+    match found.asked.as_ref().map(|asked| (asked, sales::sale(asked))) {
+        Some((asked, Some(sale))) => match transfers::read(&app, sale).await {
+            Ok(paid) if is_own(&me, &paid.from) => {
+                let (zone, at) = (&app.desk.rules.zone, paid.at);
+                let detail = format!("you have paid this already, at {}", zone.time(at));
+                return Err(Problem::conflict(detail).because("paid-before"));
+            }
+            Ok(_) => return Err(sales::sold(asked)),
+            Err(none) if none.is_missing() => sales::check(&app, asked).await?,
+            Err(error) => return Err(error),
+        },
+        Some((asked, None)) => sales::check_time(asked)?,
+        None => {}
+    }
+    let (memo, asked) = (found.memo(), found.asked);
+    let (customer, row) = found.account;
+    Ok(Payee {
+        account: customer.to_string(),
+        name: row.name,
+        currency: row.currency.code(),
+        amount_minor: asked.and_then(|asked| asked.amount).map(Amount::minor),
+        memo,
+        is_shop: is_shop(&app, customer).await?,
+    })
+}
+
+/// Whether an account is that of a checked shop.
+pub(super) async fn is_shop(app: &Service, customer: CustomerId) -> Result<bool, Problem> {
+    Ok(app.registered(move |register| notes::shop(register, &customer)).await?.is_some())
+}
+
+async fn pay(call: Call, body: Pay) -> Result<Payment, Problem> {
+    let (key, Call { app, by: me, .. }) = (call.number(None)?, call);
+    let paid = pay_now(&app, &me, key, &body).await;
+    if paid.is_err()
+        && let Some(before) = paid_before(&app, &me, key, &body).await?
+    {
+        return Ok(before);
+    }
+    if paid.as_ref().is_err_and(|why| why.is_because("funds") || why.is_because("no-payee")) {
+        // Such a payment costs nothing and tells who has an account here: it counts as a look at the address book.
+        app.counter.looks_up(&me.key)?;
+    }
+    paid
+}
+
+/// What the same request has paid already: whoever got no answer hears it, whatever was changed since at the bank. Who was to be paid
+/// is compared as far as that can still be found.
+async fn paid_before(
+    app: &Service,
+    me: &Customer,
+    key: [u8; 16],
+    body: &Pay,
+) -> Result<Option<Payment>, Problem> {
+    let asked = payees::code(app, &body.to).ok();
+    let sale = asked.as_ref().and_then(sales::sale);
+    for reference in [key].into_iter().chain(sale) {
+        let before = match transfers::read(app, reference).await {
+            Err(none) if none.is_missing() => continue,
+            before => before?,
+        };
+        let memo = cash::memo(body.memo.clone())?.or_else(|| asked.as_ref().and_then(payees::memo));
+        let is_from = |own: &(CustomerId, AccountRow)| own.0.to_string() == before.from;
+        let was_first =
+            || me.accounts.first().is_some_and(is_from) || me.closed.iter().any(is_from);
+        let is_payer = match &body.from {
+            Some(from) => parse::<CustomerId>(from, "account")?.to_string() == before.from,
+            None => was_first(),
+        };
+        let currency = parse_currency(&before.currency).map_err(Problem::conflict)?;
+        let is_payee = match payees::payee(app, me, &body.to, &[currency]).await {
+            Ok(found) => found.account.0.to_string() == before.to,
+            Err(gone) if gone.is_missing() => true,
+            Err(error) => return Err(error),
+        };
+        if is_own(me, &before.from)
+            && is_payer
+            && is_payee
+            && (before.amount_minor, &before.memo) == (body.amount_minor, &memo)
+        {
+            return Ok(Some(before));
+        }
+    }
+    Ok(None)
+}
+
+async fn pay_now(
+    app: &Service,
+    me: &Customer,
+    key: [u8; 16],
+    body: &Pay,
+) -> Result<Payment, Problem> {
+    let (from, row) = me.account(body.from.as_deref())?;
+    let named = payees::payee(app, me, &body.to, &[row.currency]).await?;
+    let amount = Amount::new(body.amount_minor)?;
+    if amount.is_zero() {
+        return Err(Problem::input("pay more than nothing").because("amount"));
+    }
+    named.check(amount)?;
+    let memo = cash::memo(body.memo.clone())?.or_else(|| named.memo());
+    // One sale is paid once, by whichever key. A code on the wall was none when this key paid it, however old it is now.
+    let sale = match &named.asked {
+        Some(asked) if transfers::made(app, key).await?.is_none() => {
+            let sale = sales::sale(asked);
+            match sale {
+                Some(sale) if transfers::made(app, sale).await?.is_some() => {}
+                Some(_) => sales::check(app, asked).await?,
+                None => sales::check_time(asked)?,
+            }
+            sale
+        }
+        _ => None,
+    };
+    let reference = sale.unwrap_or(key);
+    let (to, to_row) = named.account;
+    let paid = Transfer { reference, from: *from, to, currency: row.currency, amount, memo };
+    if to_row.currency != row.currency {
+        let (ours, theirs) = (row.currency, to_row.currency);
+        return Err(Problem::conflict(format!(
+            "{} has an account in {theirs}, and yours is in {ours}",
+            to_row.name
+        ))
+        .because("other-currency"));
+    }
+    let done = transfer(app, me, &paid).await;
+    done.map_err(|refused| match &named.asked {
+        Some(asked) if sale.is_some() && refused.is_because("key-used") => sales::sold(asked),
+        _ => refused,
+    })
+}
+
+/// Fails if an account takes nothing any more.
+pub(super) async fn check_open(app: &Service, account: CustomerId) -> Result<(), Problem> {
+    if open_account(app, account).await?.is_some() {
+        return Ok(());
+    }
+    let detail = "this account was closed: ask whose it was how to pay them now";
+    Err(Problem::conflict(detail).because("closed"))
+}
+
+/// Whether somebody has that account, or had it.
+fn is_own(me: &Customer, account: &str) -> bool {
+    me.accounts.iter().chain(&me.closed).any(|(own, _)| own.to_string() == account)
+}
+
+/// A payment that whoever asks has made or received.
+pub(super) async fn own(
+    app: &Service,
+    me: &Customer,
+    id: &str,
+) -> Result<(Payment, [u8; 16]), Problem> {
+    let reference = parse::<CustomerId>(id, "payment")?.0;
+    let paid = transfers::read(app, reference).await?;
+    if is_own(me, &paid.from) || is_own(me, &paid.to) {
+        return Ok((paid, reference));
+    }
+    Err(Problem::not_found("there is no such payment").because("no-payment"))
+}
+
+async fn show(Call { app, by: me, at: id, .. }: Call) -> Result<Payment, Problem> {
+    own(&app, &me, &id).await.map(|(paid, _)| paid)
+}
