@@ -26,7 +26,7 @@ const NUMBERS: std::ops::Range<u32> = 100_000..1_000_000;
 /// Operations of newer books, which these lack.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Newer {
-    /// The files that have them. If they have none, the file of operations is gone.
+    /// The files that have them. If they have none, the file of operations is gone, or empty.
     pub files: Vec<PathBuf>,
     /// How many there are, and devices whose account nobody else knows.
     pub operations: u64,
@@ -44,7 +44,8 @@ impl fmt::Display for Newer {
         let files: Vec<String> = self.files.iter().map(|it| it.display().to_string()).collect();
         let files = files.join(" and ");
         if self.operations == 0 {
-            return write!(f, "{files}, the file of operations, is not there: mount its disk");
+            let how = "is not there, or has nothing of these books: mount its disk";
+            return write!(f, "{files}, the file of operations, {how}");
         }
         let sums = self
             .moved
@@ -132,7 +133,7 @@ fn compare(file: &Path, bank: &Bank) -> io::Result<Option<Compared>> {
         let written = fs::metadata(file)?.modified()?.duration_since(UNIX_EPOCH);
         written.unwrap_or_default().as_secs() >= u64::from(bank.network().definition().start)
     } else {
-        compared.is_known
+        compared.is_known || fs::metadata(file)?.len() == 0
     };
     Ok(is_ours.then_some(compared))
 }
@@ -143,18 +144,19 @@ pub(crate) fn is_ours(file: &Path, bank: &Bank) -> io::Result<bool> {
 }
 
 /// What a file of operations, and what was put aside beside it, say that the books lack. `is_old`: whether the books were
-/// restored, so that a file that is gone may have known more.
+/// restored, so that a file that is gone may have known more. An empty one in its place says nothing against that.
 pub(crate) fn find(file: &Path, bank: &Bank, is_old: bool) -> io::Result<Option<Newer>> {
     let (mut newer, mut lacking) = (Newer::default(), BTreeMap::new());
-    let all = all(file)?;
-    for path in &all {
-        let Some(compared) = compare(path, bank)?.filter(|it| !it.lacking.is_empty()) else {
-            continue;
-        };
-        newer.files.push(path.clone());
-        lacking.extend(compared.lacking);
+    let mut is_there = false;
+    for path in all(file)? {
+        let Some(compared) = compare(&path, bank)? else { continue };
+        is_there |= compared.is_known;
+        if !compared.lacking.is_empty() {
+            newer.files.push(path);
+            lacking.extend(compared.lacking);
+        }
     }
-    if lacking.is_empty() && (!is_old || !all.is_empty() || bank.customers().is_empty()) {
+    if lacking.is_empty() && (!is_old || is_there || bank.customers().is_empty()) {
         return Ok(None);
     }
     if lacking.is_empty() {

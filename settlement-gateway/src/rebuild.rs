@@ -66,7 +66,9 @@ pub enum RebuildError {
     #[error("the certificates file is not this bank's: {0}")]
     Certificate(HandleError),
     /// A journal is only copied to where none is.
-    #[error("there are books of {0} events already: move them away first, or name another place")]
+    #[error(
+        "there are books of {0} events already: move the folder `journal` away first, or name another place"
+    )]
     Occupied(u64),
     /// A gateway works on the same books.
     #[error("a gateway uses these books: stop every gateway, and rebuild again")]

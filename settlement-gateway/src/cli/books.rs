@@ -287,7 +287,8 @@ pub(super) fn resume(client: &Client, lost: Option<u32>) -> Result<Report, Failu
         report.text += &paragraph(
             "",
             &format!(
-                "Its books know what happened until {until}: if anything was paid after that, stop the gateway, and `rebuild`"
+                "Its books know what happened until {until}: if anything was paid after that, stop the gateway, and `rebuild`. A file of \
+                 operations that was called lost is taken by its new name only, as in `--operations operations.lost-1`"
             ),
         );
     }

@@ -12,6 +12,7 @@ use hundi_node::command_line::{EXIT_LACKS, EXIT_REFUSED, EXIT_USAGE, Failure, Re
 use hundi_node::container;
 use hundi_node::home::Home;
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 use std::fs::{self, OpenOptions};
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::OpenOptionsExt;
@@ -98,8 +99,10 @@ pub(super) fn rebuild(home: &Home, args: RebuildArgs) -> Result<Report, Failure>
     }
     let books = from_records(home, &settings, items, &accounts, run).map_err(failure)?;
     let mut report = report(&books, Some(&cut), run);
-    for file in &books.operations {
-        report.text += &format!("OPERATIONS   {} was taken\n", file.display());
+    let whole_name = |file: &PathBuf| file.canonicalize().unwrap_or_else(|_| file.clone());
+    for file in books.operations.iter().map(whole_name).collect::<BTreeSet<_>>() {
+        let was = if run == Run::Dry { "would be" } else { "was" };
+        report.text += &format!("OPERATIONS   {} {was} taken\n", file.display());
     }
     report.text += match books.operations[..] {
         [] => {
@@ -110,11 +113,15 @@ pub(super) fn rebuild(home: &Home, args: RebuildArgs) -> Result<Report, Failure>
         }
     };
     if let Some(newer) = &books.newer {
+        let needs = match newer.operations {
+            0 => ", and type this again",
+            _ => ", and could not be taken: MISSING says what that needs, as the accounts' file",
+        };
         report.text += &paragraph(
             "STOPPED      ",
             &format!(
-                "{newer}, and could not be taken: MISSING says what that needs, as the accounts' file. The bank stays stopped \
-                 until then, or until somebody calls it lost: start the gateway, and `status` says how"
+                "{newer}{needs}. The bank stays stopped until then, or until somebody calls it lost: start the gateway, and \
+                 `status` says how"
             ),
         );
         report.exit = EXIT_REFUSED;

@@ -136,7 +136,9 @@ pub(super) async fn resume(
 ) -> Result<Done, Problem> {
     let newer = newer(&app).await?;
     if let Some(newer) = newer.as_ref().filter(|newer| lost != Some(newer.number)) {
-        return Err(Problem::conflict(&newer.detail).because("newer-books"));
+        let wrong = lost.map(|number| format!("{number} is not the number for this loss: "));
+        let detail = wrong.unwrap_or_default() + &newer.detail;
+        return Err(Problem::conflict(detail).because("newer-books"));
     }
     // Books that nothing speaks against are the newest.
     if newer.is_some() {

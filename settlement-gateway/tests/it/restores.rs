@@ -364,6 +364,31 @@ fn a_file_that_is_gone_may_have_known_more() {
     assert_eq!(process.stop(), Some(0));
 }
 
+/// A gateway that was started before its disk was mounted has made it, or somebody who read that it is not there.
+#[test]
+fn an_empty_file_in_its_place_is_no_better() {
+    let bank = Restored::new();
+    copy(&bank.path("copy"), &bank.bank());
+    fs::rename(bank.path("disk"), bank.path("unplugged")).unwrap();
+    fs::create_dir(bank.path("disk")).unwrap();
+    fs::write(bank.path("disk/operations"), "").unwrap();
+    assert_eq!(
+        bank.rebuild(&["--operations", bank.path("disk/operations").to_str().unwrap()]),
+        Some(1)
+    );
+    let process = bank.start(true);
+    let api = connect(&bank.bank());
+    assert_eq!(api.post("/v1/resume", &json!({})).0, 409);
+    assert!(!bank.goes_on(&api, "empty"));
+    assert_eq!(process.stop(), Some(0));
+    fs::remove_dir_all(bank.path("disk")).unwrap();
+    fs::rename(bank.path("unplugged"), bank.path("disk")).unwrap();
+    assert_eq!(bank.rebuild(&[]), Some(0));
+    let process = bank.start(true);
+    assert!(bank.goes_on(&connect(&bank.bank()), "plugged in"));
+    assert_eq!(process.stop(), Some(0));
+}
+
 #[test]
 fn a_backup_is_made_while_the_gateway_runs_and_becomes_a_stopped_bank() {
     let mut bank = Restored::new();
