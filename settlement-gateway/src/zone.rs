@@ -49,6 +49,11 @@ impl Zone {
         self.zoned(at).strftime("%H:%M").to_string()
     }
 
+    /// The day and the time as the bank's clock shows them: `2026-12-21, 14:05`.
+    pub fn moment(&self, at: u64) -> String {
+        format!("{}, {:.5}", self.day(at), self.time(at))
+    }
+
     /// A moment with its distance from UTC, by RFC 3339.
     pub(crate) fn rfc3339(&self, at: u64) -> String {
         self.zoned(at).strftime("%Y-%m-%dT%H:%M:%S%:z").to_string()

@@ -9,6 +9,7 @@ use hundi_ledger::money::Currency;
 use hundi_ledger::request::PaymentRequest;
 use hundi_node::client::Client;
 use hundi_node::command_line::{EXIT_REFUSED, Failure, Report, tell};
+use hundi_node::duration;
 use hundi_node::money::{self, ParseMoneyError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
@@ -213,6 +214,7 @@ pub(super) fn balance(client: &Client) -> Result<Report, Failure> {
 pub(super) fn history(client: &Client) -> Result<Report, Failure> {
     let history: History = client.get("/v1/history")?;
     let mut shown = String::new();
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
     // What the device signs by itself to renew its limit is nobody's payment.
     for row in history.payments.iter().filter(|row| row.asked_minor != Some(0)) {
         let currency = money::parse_currency(&row.currency).map_err(Failure::usage)?;
@@ -223,12 +225,13 @@ pub(super) fn history(client: &Client) -> Result<Report, Failure> {
             None => "the limit that you asked for".to_owned(),
         };
         shown.push_str(&format!(
-            "{:>14} {currency}  {:<10}{} {about}\n  {}{}\n",
+            "{:>14} {currency}  {:<10}{} {about}\n  {}\n  {} ago{}\n",
             money::show_number(row.asked_minor.unwrap_or(row.amount_minor), currency),
             // The bank has heard a wish: that is no promise.
             if row.asked_minor.is_some() && row.state == "settled" { "heard" } else { &row.state },
             if row.unsure { " (unsure)" } else { "" },
             row.id,
+            duration::in_words(now.saturating_sub(row.time)),
             row.reason.as_ref().map(|why| format!("\n  {why}")).unwrap_or_default(),
         ));
     }

@@ -8,7 +8,9 @@ use hundi_gateway::wire::accounts::{Account, Accounts};
 use hundi_gateway::wire::invitations::{
     Confirm, Invitation, Invitations, Invite, Invited, WithdrawInvitation,
 };
+use hundi_gateway::wire::staff::Me;
 use hundi_gateway::words::show_moment;
+use hundi_gateway::zone::Zone;
 use hundi_node::client::Client;
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::home::replace_private;
@@ -81,7 +83,10 @@ pub(super) fn invite(client: &Client, args: &InviteArgs) -> Result<Report, Failu
             args.paper.iter().for_each(|file| drop(std::fs::remove_file(file)));
         })?;
     let Invited { invitation, bank, url } = &invited;
-    let until = show_moment(invitation.expires);
+    // The guest reads the bank's clock. An invitation that was made is shown in any case.
+    let zone = client.get::<Me>("/v1/me").ok().and_then(|me| Zone::named(&me.time_zone));
+    let until =
+        zone.map_or_else(|| show_moment(invitation.expires), |it| it.moment(invitation.expires));
     let no_code = |error| Failure::lacks(anyhow!("cannot make a code for {url}: {error}"));
     let mut shown = format!("{}\n", qr::for_reader(url, client.dir()).map_err(no_code)?);
     shown += &format!(
