@@ -31,7 +31,7 @@ mod money;
 pub(crate) mod moved;
 pub(crate) mod noted;
 mod online;
-mod payments;
+pub(crate) mod payments;
 mod promises;
 mod roles;
 pub(crate) mod sales;

@@ -141,6 +141,10 @@ pub struct Pay {
     /// What for; both sides read it.
     #[serde(default)]
     pub memo: Option<String>,
+    /// What a device of the payer has recalled for it (`POST /v1/recall` there): the bank takes these entries first, and pays
+    /// before a new limit can take the money. They are no part of what a key stands for.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub entries: Vec<String>,
 }
 
 /// Gives back what was received.

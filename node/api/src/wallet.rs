@@ -78,7 +78,7 @@ pub struct Payment {
     pub id: String,
     /// `out` or `in`.
     pub direction: String,
-    /// `payment` or `refund`; `grant request` and `close` pay nobody.
+    /// `payment` or `refund`; `grant request`, `close` and `recall` pay nobody.
     pub kind: String,
     /// How far it is: `signed`, `delivered`, `received`, `settled`, `refused`, `rejected`, `contested` or `lapsed`. What is
     /// settled stays so, unless its payee gives it back: then it is refused.
@@ -307,4 +307,21 @@ pub struct Signed {
     /// How far it is, where it pays somebody.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub state: Option<String>,
+}
+
+/// `POST /v1/recall`: has money of the limit go back to the account.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields)]
+pub struct Recall {
+    /// How much. What was recalled before counts until the bank has decided it: asking twice recalls nothing twice.
+    pub amount_minor: u64,
+}
+
+/// What brings it back. The mesh carries it to the bank; an order at the bank's counter may bring it along.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
+pub struct Recalled {
+    /// The entries, each in hexadecimal digits.
+    pub entries: Vec<String>,
 }

@@ -49,6 +49,7 @@ answered! {
     Publish: Vec<Published>,
     Tell: Option<u64>,
     Withdraw: Option<Hash>,
+    Recall: Result<Vec<Hash>, PayError>,
 }
 
 /// Ask for money: makes a payment request to show.
@@ -130,4 +131,11 @@ pub struct Tell {
 pub struct Withdraw {
     /// Which one.
     pub request: RequestId,
+}
+
+/// Have money of the limit go back to the account, by payments of this device to its own author.
+#[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub struct Recall {
+    /// How much, with what was recalled before and is not decided yet.
+    pub amount: Amount,
 }

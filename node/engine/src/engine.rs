@@ -183,6 +183,9 @@ impl Engine {
                 });
                 Answer::Withdraw(answered.flatten())
             }
+            Command::Recall(ask::Recall { amount }) => Answer::Recall(
+                self.ask_wallet(step, |wallet, step, replica| wallet.recall(step, replica, amount)),
+            ),
             Command::Tell(ask::Tell { link, items }) => Answer::Tell(self.tell(step, link, items)),
         }
     }
@@ -209,6 +212,7 @@ fn refuse(input: Input) -> Outputs {
                     Answer::Publish(alloc::vec![Published::Failed; count])
                 }
                 Command::Withdraw(ask::Withdraw { .. }) => Answer::Withdraw(None),
+                Command::Recall(ask::Recall { .. }) => Answer::Recall(Err(unable.into())),
                 Command::Tell(ask::Tell { .. }) => Answer::Tell(None),
             };
             Output::Answer { after: 0, id, answer }

@@ -116,4 +116,6 @@ pub enum Command {
     Tell(ask::Tell),
     /// Take back a request.
     Withdraw(ask::Withdraw),
+    /// Have money of the limit go back to the account.
+    Recall(ask::Recall),
 }

@@ -113,6 +113,8 @@ pub enum Answer {
     Tell(Option<u64>),
     /// To [`crate::Command::Withdraw`]: the payment that has answered it already, if one has.
     Withdraw(Option<Hash>),
+    /// To [`crate::Command::Recall`]: the entries that bring it back, oldest first.
+    Recall(Result<Vec<Hash>, PayError>),
 }
 
 /// Something that others may want to know.

@@ -17,6 +17,7 @@ mod load;
 mod offer;
 mod pay;
 mod query;
+mod recall;
 mod receive;
 mod record;
 mod refund;

@@ -81,6 +81,9 @@ pub fn all<D: Driver>(driver: D) -> D {
         })
         .own("/v1/codes", "Take what the camera has read.", Own::Code)
         .change("/v1/refunds", "Return a payment, or a part of it.", |_, body| wallet::refund(body))
+        .change("/v1/recall", "Have money of the limit go back to the account.", |_, body| {
+            wallet::recall(&body)
+        })
         .act("/v1/close", "End the newest grant.", wallet::close)
         .change("/v1/limit", "Ask the bank for another limit.", |_, body| wallet::limit(body))
 }

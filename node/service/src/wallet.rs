@@ -4,9 +4,10 @@ use crate::Refusal;
 use crate::money::in_major_units;
 use crate::pasted;
 use crate::reason::{code, not_paid, not_read, reason};
+use data_encoding::HEXLOWER;
 use hundi_api::wallet::{
-    AskMoney, Asked, Balance, Grant, History, Limit, Link, Paid, Pay, Payment, Refund, Request,
-    Signed, Withdraw, Withdrawn,
+    AskMoney, Asked, Balance, Grant, History, Limit, Link, Paid, Pay, Payment, Recall, Recalled,
+    Refund, Request, Signed, Withdraw, Withdrawn,
 };
 use hundi_engine::ask::{self, Ask};
 use hundi_engine::output::{RefundError, RequestError};
@@ -17,7 +18,7 @@ use hundi_ledger::id::{Hash, RequestId};
 use hundi_ledger::limits::MEMO_BYTES_MAX;
 use hundi_ledger::money::{Amount, Currency};
 use hundi_ledger::record::item::Item;
-use hundi_ledger::replica::Shelf;
+use hundi_ledger::replica::{Key, Shelf};
 use hundi_ledger::request::{HINTS_MAX, PaymentRequest, named};
 use hundi_ledger::trust::VerifiedItem;
 
@@ -253,6 +254,20 @@ pub fn refund(body: Refund) -> Result<Order<Signed>, Refusal> {
     }))
 }
 
+/// `POST /v1/recall`.
+///
+/// # Errors
+/// When it cannot be meant, or as [`Order`] says.
+pub fn recall(body: &Recall) -> Result<Order<Recalled>, Refusal> {
+    let amount = Amount::new(body.amount_minor).map_err(Refusal::input)?;
+    Ok(Order::new(ask::Recall { amount }, |answer, engine, shelf| {
+        let ids = answer.map_err(|error| Refusal::conflict(&error).because(code(&error)))?;
+        let entry = |id| shelf.item(&Key::entry(engine.own_author()?, id));
+        let entries = ids.into_iter().filter_map(entry).map(|entry| HEXLOWER.encode(&entry));
+        Ok(Recalled { entries: entries.collect() })
+    }))
+}
+
 /// `POST /v1/close`.
 pub fn close() -> Order<Signed> {
     Order::new(ask::Close, |answer, _, _| match answer {
@@ -301,18 +316,18 @@ fn row(view: &PaymentView) -> Payment {
     Payment {
         id: view.id.to_string(),
         direction: if view.outgoing { "out" } else { "in" }.to_owned(),
-        kind: kind(&view.purpose).to_owned(),
+        kind: kind(view).to_owned(),
         state: view.state.word().to_owned(),
         unsure,
         request: match &view.purpose {
-            Purpose::Payment { request, .. } => Some(request.to_string()),
+            Purpose::Payment { request, .. } if !view.is_recall => Some(request.to_string()),
             _ => None,
         },
         carried_by,
         amount_minor: view.sum.minor(),
         returned_minor: view.refund.map_or(0, |(_, sum)| sum.minor()),
         currency: view.currency.code(),
-        counterparty: view.party.map(|party| party.to_string()),
+        counterparty: view.party.filter(|_| !view.is_recall).map(|party| party.to_string()),
         name: view.name.clone(),
         memo: view.memo.clone(),
         time: view.signed_at.into(),
@@ -328,8 +343,9 @@ fn row(view: &PaymentView) -> Payment {
     }
 }
 
-fn kind(purpose: &Purpose) -> &'static str {
-    match purpose {
+fn kind(view: &PaymentView) -> &'static str {
+    match view.purpose {
+        Purpose::Payment { .. } if view.is_recall => "recall",
         Purpose::Payment { .. } => "payment",
         Purpose::Refund { .. } => "refund",
         Purpose::GrantRequest { .. } => "grant request",

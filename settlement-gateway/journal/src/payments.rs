@@ -117,7 +117,8 @@ impl Payments {
             true => is_own(&header.author.key),
             false => !is_own(&header.author.key) && entry.opened.is_some_and(pays),
         };
-        let is_payment = header.kind.class() == Class::Money && moves && is_so;
+        let is_payment =
+            header.kind.class() == Class::Money && moves && is_so && !entry.is_recall();
         let (event, at) = (event.number, event.at);
         is_payment.then_some(Payment { id, event, at, outgoing, entry })
     }

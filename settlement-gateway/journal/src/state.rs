@@ -154,6 +154,13 @@ pub struct EntryState {
     pub return_due: bool,
 }
 
+impl EntryState {
+    /// Whether it pays its own author: a device has money of its limit go back to the account, which is nobody's payment.
+    pub fn is_recall(&self) -> bool {
+        self.opened.is_some_and(|opened| opened.payee() == self.header.header.author)
+    }
+}
+
 /// One grant at its home bank.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct GrantState {

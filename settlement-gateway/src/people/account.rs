@@ -2,15 +2,16 @@
 //! that one is lost. A new phone knows nothing else of the time before it.
 
 use super::{Here, People, now_ms};
-use crate::problem::{Body, Problem};
+use crate::problem::{Body, Problem, query};
 use crate::register::{Register, invitation};
 use crate::service::books::held;
 use crate::service::customer::contacts::CONTACTS_MAX;
 use crate::service::customer::devices;
 use crate::service::grants::stop_lost;
 use crate::service::moved::{Known, moved};
-use crate::service::{accounts, parse, sales};
-use crate::store::StoreError;
+use crate::service::{accounts, parse, payments, sales};
+use crate::store::{AccountRow, StoreError};
+use crate::wire::payments::Payments;
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -69,6 +70,22 @@ pub(super) async fn account(
 ) -> Result<Json<Account>, Problem> {
     let (author, customer) = asks(&people, &question).await?;
     tell(&people, author, customer).await
+}
+
+/// The account's payments. The question is about a part of them, as the address of that list would say it.
+pub(super) async fn payments(
+    State(people): Here,
+    Body(question): Body<Question>,
+) -> Result<Json<Payments>, Problem> {
+    let (_, customer) = asks(&people, &question).await?;
+    let wanted = query(question.about.unwrap_or_default().as_bytes())?;
+    let currency = row(&people, customer).await?.currency;
+    payments::own(&people.app, (customer, currency), wanted).await.map(Json)
+}
+
+async fn row(people: &People, customer: CustomerId) -> Result<AccountRow, Problem> {
+    let row = people.app.registered(move |register| register.account(&customer)).await?;
+    row.ok_or_else(|| Problem::not_found("the bank has no such account any more"))
 }
 
 /// Freezes another device of the same customer: whoever has it pays nobody who has heard of that.
@@ -158,8 +175,7 @@ async fn tell(
     customer: CustomerId,
 ) -> Result<Json<Account>, Problem> {
     let app = &people.app;
-    let row = app.registered(move |register| register.account(&customer)).await?;
-    let row = row.ok_or_else(|| Problem::not_found("the bank has no such account any more"))?;
+    let row = row(people, customer).await?;
     let currency = row.currency;
     let asked = app.bank.ask(move |bank| {
         let balance = held(bank, Book::Customer(customer), currency);

@@ -198,7 +198,7 @@ async fn carry_out(
 ) -> Result<(), Problem> {
     let currency = operation.currency;
     let (memo, slip) = (cash::memo(memo)?, slip.as_deref().map(cash::slip).transpose()?);
-    let moved = super::money::operate(app, operation, memo, slip).await?;
+    let moved = super::money::operate(app, Vec::new(), operation, memo, slip).await?;
     moved.map(drop).map_err(|error| Problem::from(error).in_currency(currency))
 }
 

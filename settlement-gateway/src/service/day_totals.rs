@@ -10,7 +10,7 @@ use hundi_journal::input::is_part;
 use hundi_journal::rebuild::is_advance;
 use hundi_journal::state::Opened;
 use hundi_journal::transaction::{Key, Side, Transaction};
-use hundi_ledger::id::{Hash, NetworkId};
+use hundi_ledger::id::{AuthorId, Hash, NetworkId};
 use hundi_ledger::money::Currency;
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::entry::{Class, Header};
@@ -43,6 +43,8 @@ pub(crate) struct Totals {
     others: BTreeSet<Hash>,
     /// Entries without an outcome that had one before the books were lost.
     again: BTreeSet<Hash>,
+    /// Entries without an outcome that pay somebody, and whom: a device that recalls pays its own author.
+    payees: BTreeMap<Hash, AuthorId>,
     /// Payments that went back after they were paid, as long as nobody has looked up when that was.
     returned: Vec<Event>,
 }
@@ -68,6 +70,7 @@ impl Totals {
                 Change::Decided { entry, .. } => self.again.remove(entry),
                 _ => false,
             };
+        let is_recall = self.is_recall(event);
         let day = self.days.entry(day).or_default();
         match &event.change {
             Change::EntryReceived { header, .. } if header.header.kind.class() != Class::Money => {
@@ -91,7 +94,26 @@ impl Totals {
             }
             _ => {}
         }
-        day.add(event, hour, is_recovered);
+        match is_recall {
+            true => day.last = event.number,
+            false => day.add(event, hour, is_recovered),
+        }
+    }
+
+    /// Whether an event settles what a device has recalled: that stays its owner's.
+    fn is_recall(&mut self, event: &Event) -> bool {
+        let (entry, payee) = match &event.change {
+            Change::Paid { entry, opened, .. } => (entry, Some(opened.payee())),
+            Change::Decided { entry, .. } => (entry, self.payees.remove(entry)),
+            Change::EntryOpened { entry, opened } => {
+                self.payees.insert(*entry, opened.payee());
+                return false;
+            }
+            _ => return false,
+        };
+        let is_own =
+            |it: &Account| matches!(it, Account::Reserve(author, _) if Some(*author) == payee);
+        posted(event, Key::Settle(*entry)).is_some_and(|settled| debits(settled, is_own) > 0)
     }
 
     /// Looks at those that went back up to event `known`; `about` finds the events about an entry. What its payee has refused on

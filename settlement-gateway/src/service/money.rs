@@ -27,6 +27,8 @@ pub(super) struct Transfer {
     pub(super) currency: Currency,
     pub(super) amount: Amount,
     pub(super) memo: Option<String>,
+    /// Entries by which a device brings money of its limit back to the account for it.
+    pub(super) recalled: Vec<Vec<u8>>,
 }
 
 /// Pays, if the customer may; or says what was paid under the same reference before, whatever would be refused by now.
@@ -59,7 +61,7 @@ pub(super) async fn transfer(
 
 /// When it was moved; none if something was moved under its reference before.
 async fn move_now(app: &Service, me: &Customer, paid: &Transfer) -> Result<Option<u64>, Problem> {
-    let Transfer { reference, from, to, currency, amount, ref memo } = *paid;
+    let Transfer { reference, from, to, currency, amount, ref memo, ref recalled } = *paid;
     // What was written to the first one stays.
     if memo.is_some() && transfers::made(app, reference).await?.is_some() {
         return Ok(None);
@@ -67,8 +69,8 @@ async fn move_now(app: &Service, me: &Customer, paid: &Transfer) -> Result<Optio
     allowed::check(app, me, paid).await?;
     let kind = OperationKind::Transfer { from, to };
     let operation = Operation { kind, currency, amount, reference };
-    let error = match operate(app, operation, memo.clone(), None).await? {
-        Ok(done) => return Ok(done.iter().flat_map(|it| &it.events).next().map(|event| event.at)),
+    let error = match operate(app, recalled.clone(), operation, memo.clone(), None).await? {
+        Ok(done) => return Ok(done.last().and_then(|it| it.events.first()).map(|event| event.at)),
         Err(error) => error,
     };
     if matches!(error, AskBankError::Refused(_)) {
@@ -99,10 +101,11 @@ async fn repeated(app: &Service, paid: &Transfer) -> Result<Payment, Problem> {
     Err(key_used(&format!("has paid {sum} to {}{memo}", before.to_name)))
 }
 
-/// Has the bank move money. What it is for and the slip's number are noted first, so that nothing is on a statement without
+/// Has the bank take `items` and move money, with nothing in between. What it is for and the slip's number are noted first, so that nothing is on a statement without
 /// them; if the bank refuses they are forgotten, and whoever tries again writes anew.
 pub(super) async fn operate(
     app: &Service,
+    items: Vec<Vec<u8>>,
     operation: Operation,
     memo: Option<String>,
     slip: Option<String>,
@@ -119,7 +122,9 @@ pub(super) async fn operate(
         };
         app.registered(noted).await?;
     }
-    let done = app.bank.handle(vec![Input::Operate(operation)]).await;
+    let first = (!items.is_empty()).then_some(Input::Submit { items });
+    let done =
+        app.bank.handle(first.into_iter().chain([Input::Operate(operation)]).collect()).await;
     // Whoever asks again for what was done before may be refused by now, and its words stay.
     let is_refused = has_words && matches!(&done, Err(AskBankError::Refused(_)));
     if is_refused && transfers::made(app, reference).await?.is_none() {

@@ -1,5 +1,5 @@
 //! What a customer's money did, with whom: paid by any of the customer's phones, received, given back, or moved at the counter.
-//! What is set aside for a limit stays the customer's, and is no movement.
+//! What is set aside for a limit, or recalled from it, stays the customer's, and is no movement.
 
 use super::{Service, sales};
 use crate::problem::Problem;
@@ -69,7 +69,7 @@ impl Known {
                 let Some(Opened::Payment { payee, .. }) = entry.opened else { continue };
                 let (paid, at) = (i128::from(entry.paid.minor()), entry.header.header.time.into());
                 let is_returned = entry.standing.outcome() == Some(Outcome::Returned);
-                if paid > 0 && !is_returned {
+                if paid > 0 && !is_returned && !entry.is_recall() {
                     lines.push((line(at, "payment", -paid), Some(Other::Device(payee))));
                 }
             }
@@ -102,6 +102,9 @@ impl Known {
             let Some(entry) = entry else {
                 return Some((line(moved.at, what, moved.change), None));
             };
+            if entry.is_recall() {
+                return None;
+            }
             let author = entry.header.header.author;
             let is_own = phones.contains(&author.key);
             let is_returned = entry.standing.outcome() == Some(Outcome::Returned);

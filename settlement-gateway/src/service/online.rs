@@ -1,6 +1,6 @@
 //! What a customer has paid and was paid online, and what customers of other banks have paid, for whoever looks for a payment.
 
-use super::Service;
+use super::{Service, sales};
 use crate::own;
 use crate::problem::Problem;
 use crate::register::{Register, counter, if_migrated};
@@ -110,31 +110,41 @@ pub(crate) async fn paid_since(
 
 impl Paid {
     pub(super) async fn render(self, app: &Service) -> Result<Payment, Problem> {
-        let (id, is_refund, memo, other_account, other_name) = match self.with {
-            With::Bank(bank, number, name) => {
-                (format!("{:04x}{number:08x}", bank.0), false, None, None, Some(name))
-            }
-            With::Customer { reference, payer, other } => {
-                let read = move |register: &dyn Register| {
-                    let memo = if_migrated(counter::memo_of(register, &reference, &payer))?;
-                    Ok((memo, register.account(&other)?.map(|row| row.name)))
-                };
-                let (memo, name) = app.registered(read).await?;
-                let id = CustomerId(reference).to_string();
-                (id, is_part(&reference), memo, Some(other.to_string()), name)
-            }
-        };
-        Ok(Payment {
-            id,
+        let paid = Payment {
+            id: String::new(),
             at: self.at,
             direction: if self.is_out { "out" } else { "in" }.to_owned(),
-            kind: if is_refund { "refund" } else { "payment" }.to_owned(),
+            kind: "payment".to_owned(),
             amount_minor: self.minor,
             standing: "settled".to_owned(),
             other: None,
-            other_account,
-            other_name,
-            memo,
-        })
+            other_account: None,
+            other_name: None,
+            memo: None,
+            request: None,
+            refund_of: None,
+        };
+        let (reference, payer, other) = match self.with {
+            With::Customer { reference, payer, other } => (reference, payer, other),
+            With::Bank(bank, number, name) => {
+                let id = format!("{:04x}{number:08x}", bank.0);
+                return Ok(Payment { id, other_name: Some(name), ..paid });
+            }
+        };
+        let is_refund = is_part(&reference);
+        let read = move |register: &dyn Register| {
+            let returns = is_refund.then(|| if_migrated(counter::returns(register, &reference)));
+            Ok(Payment {
+                id: CustomerId(reference).to_string(),
+                kind: if is_refund { "refund".to_owned() } else { paid.kind },
+                other_account: Some(other.to_string()),
+                other_name: register.account(&other)?.map(|row| row.name),
+                memo: if_migrated(counter::memo_of(register, &reference, &payer))?,
+                request: sales::request(&reference).map(|request| request.to_string()),
+                refund_of: returns.transpose()?.flatten().map(|id| CustomerId(id).to_string()),
+                ..paid
+            })
+        };
+        app.registered(read).await
     }
 }

@@ -1,4 +1,4 @@
-//! Where a customer's money is: its payments, with whom they are between.
+//! Where a customer's money is: one list of its payments, whichever way they went, for the desk, for its phones and for its programs.
 
 use super::Service;
 use super::accounts::find;
@@ -12,9 +12,10 @@ use hundi_journal::account::CustomerId;
 use hundi_journal::bank::Bank;
 use hundi_journal::payments::Payment;
 use hundi_journal::state::Opened;
-use hundi_ledger::id::AuthorId;
+use hundi_ledger::id::{AuthorId, PublicKey};
+use hundi_ledger::money::Currency;
 use serde::Deserialize;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use utoipa::IntoParams;
 
 pub(super) fn commands() -> Vec<Command> {
@@ -24,7 +25,7 @@ pub(super) fn commands() -> Vec<Command> {
 /// Which payments.
 #[derive(Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Wanted {
+pub(crate) struct Wanted {
     /// Of this amount only.
     amount_minor: Option<u64>,
     /// Nothing that the bank heard of before that time.
@@ -38,16 +39,46 @@ pub(super) struct Wanted {
 }
 
 async fn list(Call { app, at: account, .. }: Call, wanted: Wanted) -> Result<Payments, Problem> {
+    let (customer, row) = find(&app, &account).await?;
+    all(&app, (customer, row.currency), wanted).await
+}
+
+/// The same list as its owner reads it: who is behind a device is told only of those who let payers read their names.
+pub(crate) async fn own(
+    app: &Service,
+    account: (CustomerId, Currency),
+    wanted: Wanted,
+) -> Result<Payments, Problem> {
+    let mut list = all(app, account, wanted).await?;
+    let device = |it: &Told| Some(it.other.as_ref()?.parse::<AuthorId>().ok()?.key);
+    let devices: Vec<PublicKey> = list.payments.iter().filter_map(device).collect();
+    if devices.is_empty() {
+        return Ok(list);
+    }
+    let standings = app.stored(move |journal| journal.standings(Some(&devices))).await?;
+    let named: BTreeSet<PublicKey> =
+        standings.into_iter().filter(|(_, held)| held.is_named).map(|(key, _)| key).collect();
+    for payment in &mut list.payments {
+        let Some(key) = device(payment) else { continue };
+        payment.other_account = None;
+        payment.other_name.take_if(|_| !named.contains(&key));
+    }
+    Ok(list)
+}
+
+async fn all(
+    app: &Service,
+    (customer, currency): (CustomerId, Currency),
+    wanted: Wanted,
+) -> Result<Payments, Problem> {
     let Wanted { amount_minor, from, to, before, limit } = wanted;
     let limit = limit.unwrap_or(STATEMENT_LINES_MAX);
     if !(1..=STATEMENT_LINES_MAX).contains(&limit) {
         let detail = format!("a list has 1 to {STATEMENT_LINES_MAX} payments: ask for the rest");
         return Err(Problem::input(detail));
     }
-    let (customer, row) = find(&app, &account).await?;
     let (from, to) = (from.unwrap_or(0), to.unwrap_or(u64::MAX));
     let before = before.unwrap_or(u64::MAX);
-    let currency = row.currency;
     let read = move |bank: &Bank| {
         let online = Online::of(bank, customer, currency, before);
         (bank.payments(customer, before), online)
@@ -73,15 +104,15 @@ async fn list(Call { app, at: account, .. }: Call, wanted: Wanted) -> Result<Pay
         Found::Signed(payment) => other(payment),
         Found::Online(_) => None,
     });
-    let owners = owners(&app, devices.collect()).await?;
+    let owners = owners(app, devices.collect()).await?;
     let mut payments = Vec::with_capacity(found.len());
     for found in found {
         payments.push(match found {
             Found::Signed(payment) => render(&payment, &owners),
-            Found::Online(paid) => paid.render(&app).await?,
+            Found::Online(paid) => paid.render(app).await?,
         });
     }
-    Ok(Payments { account, currency: currency.code(), payments, next })
+    Ok(Payments { account: customer.to_string(), currency: currency.code(), payments, next })
 }
 
 /// What somebody looks for.
@@ -146,12 +177,16 @@ async fn owners(
 fn render(payment: &Payment, owners: &BTreeMap<AuthorId, (CustomerId, String)>) -> Told {
     let other = other(payment);
     let owner = other.as_ref().and_then(|device| owners.get(device));
-    let is_refund = matches!(payment.entry.opened, Some(Opened::Refund { .. }));
+    let (request, refund_of) = match payment.entry.opened {
+        Some(Opened::Payment { request, .. }) => (Some(request.to_string()), None),
+        Some(Opened::Refund { original, .. }) => (None, Some(original.to_string())),
+        None => (None, None),
+    };
     Told {
         id: payment.id.to_string(),
         at: payment.at,
         direction: if payment.outgoing { "out" } else { "in" }.to_owned(),
-        kind: if is_refund { "refund" } else { "payment" }.to_owned(),
+        kind: if refund_of.is_some() { "refund" } else { "payment" }.to_owned(),
         amount_minor: payment.sum().minor(),
         standing: standing_name(&payment.entry.standing).to_owned(),
         other: other.map(|device| device.to_string()),
@@ -159,5 +194,7 @@ fn render(payment: &Payment, owners: &BTreeMap<AuthorId, (CustomerId, String)>) 
         other_name: owner.map(|(_, name)| name.clone()),
         // What devices write is sealed.
         memo: None,
+        request,
+        refund_of,
     }
 }

@@ -67,14 +67,15 @@ pub(super) async fn check(app: &Service, asked: &PaymentRequest) -> Result<(), P
         let detail = "this code was taken back: ask for a new one";
         return Err(Problem::conflict(detail).because("request-over"));
     }
-    let (payee, request) = (asked.payee, asked.request);
+    let (payee, request, sum) = (asked.payee, asked.request, asked.amount.unwrap_or_default());
     let payments = app.bank.ask(move |bank| {
         let customer = bank.authors().get(&payee.key)?.customer;
         Some(bank.payments(customer, u64::MAX))
     });
     let (payments, since) = (payments.await?, now().saturating_sub(SALE_SECONDS));
     let is_answer = move |paid: Payment| {
-        let is_it = paid.entry.opened == Some(Opened::Payment { payee, request });
+        let is_it =
+            paid.entry.opened == Some(Opened::Payment { payee, request }) && paid.sum() >= sum;
         let is_nothing = matches!(paid.entry.standing, Standing::Decided(outcome)
             if !matches!(outcome, Outcome::Settled | Outcome::Contested));
         is_it && !is_nothing

@@ -41,4 +41,10 @@ pub struct Payment {
     /// What a payment online was for. What phones write is sealed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub memo: Option<String>,
+    /// The payee's request that it answers, if it was paid by a code.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub request: Option<String>,
+    /// Of a refund: the id of the payment that it gives back.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub refund_of: Option<String>,
 }

@@ -54,6 +54,8 @@ impl Wallet {
             && let Some(request) = self.requests.get_mut(&request)
             && !request.standing
             && request.answered.is_none()
+            // Codes are not signed: whoever writes another sum into one has not paid the sale.
+            && request.amount.is_none_or(|asked| asked <= record.sum)
         {
             request.answered = Some(record.id);
             step.put_state(request.state_key(), request);

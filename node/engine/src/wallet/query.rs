@@ -58,6 +58,8 @@ pub struct PaymentView {
     pub serial: Serial,
     /// Whether no grant has promised it: the account of a refund's author pays it, once that holds so much.
     pub is_unpromised: bool,
+    /// Whether it pays its own author: money of the limit goes back to the account.
+    pub is_recall: bool,
     /// The payee's final verdict, when known.
     pub verdict: Option<PayeeVerdict>,
     /// Why there is no final verdict yet, when known.
@@ -157,7 +159,8 @@ impl Wallet {
             records.fold(Amount::ZERO, |sum, record| sum.add(record.sum).unwrap_or(Amount::MAX))
         };
         let open = |record: &Record| record.is_undecided();
-        let spends = |record: &Record| !record.signed.header.amount.is_zero();
+        let spends =
+            |record: &Record| !record.signed.header.amount.is_zero() && !record.is_recall();
         let refunds = |record: &Record| matches!(record.purpose, Purpose::Refund { .. });
         let received = |record: &Record, state| !record.outgoing && record.state == state;
         Balance {
@@ -245,6 +248,7 @@ fn view(replica: &Replica, shelf: &dyn Shelf, record: &Record) -> PaymentView {
         sequence: header.sequence(),
         serial: header.serial,
         is_unpromised: record.party.is_some() && header.amount.is_zero(),
+        is_recall: record.is_recall(),
         verdict: record.verdict,
         not_now: record.not_now,
         outcome: record.outcome,

@@ -105,6 +105,16 @@ impl Record {
         self.signed.header.author
     }
 
+    /// Whether it pays its own author: money of the limit goes back to the account.
+    pub(super) fn is_recall(&self) -> bool {
+        self.outgoing && self.party.is_some_and(|party| party.author == self.author())
+    }
+
+    /// The same, and the bank has not decided it yet.
+    pub(super) fn is_on_way_back(&self) -> bool {
+        self.is_recall() && self.is_undecided()
+    }
+
     /// Whether the bank may still decide it.
     pub(super) fn is_undecided(&self) -> bool {
         matches!(self.outcome, None | Some(Outcome::Contested))

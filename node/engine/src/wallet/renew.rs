@@ -46,7 +46,9 @@ impl Wallet {
             matches!(record.purpose, Purpose::GrantRequest { .. } | Purpose::Close)
                 && record.is_undecided()
         };
-        if barred || self.log.is_stopped() || self.open_records().any(asks) {
+        // A new half would take what was recalled for an order.
+        let waits = |record: &Record| asks(record) || record.is_on_way_back();
+        if barred || self.log.is_stopped() || self.open_records().any(waits) {
             return None;
         }
         let clock = step.now().max(replica.bank_time(me.bank));

@@ -2,13 +2,16 @@
 
 use crate::bank::{START, amount, author, sealing};
 use crate::world::World;
-use hundi_engine::ask;
+use hundi_engine::ask::{self, Ask};
+use hundi_engine::output::PayError;
 use hundi_engine::wallet::Purpose;
 use hundi_engine::{Answer, Command};
 use hundi_ledger::codec::List;
 use hundi_ledger::id::{Hash, Serial};
 use hundi_ledger::limits::HALF_SECONDS;
-use hundi_ledger::record::checkpoint::Live;
+use hundi_ledger::record::checkpoint::{Live, Outcome};
+use hundi_ledger::replica::{Key, Shelf};
+use hundi_ledger::request::PaymentRequest;
 
 const PHONE: u8 = 1;
 const HALF: u64 = 500;
@@ -195,4 +198,83 @@ fn a_half_does_not_hide_what_was_granted_by_hand() {
     assert_eq!(left(&world), [(1, 350), (2, HALF)]);
     world.meet(0, 1, 60);
     assert_eq!(world.word(0, &paid), "received");
+}
+
+fn recall(world: &mut World, minor: u64) -> Result<Vec<Hash>, PayError> {
+    let answer = world.command(0, ask::Recall { amount: amount(minor) }.into());
+    ask::Recall::read(answer).unwrap()
+}
+
+#[test]
+fn what_is_recalled_comes_from_the_older_half_first_and_once() {
+    let mut world = village();
+    let first = recall(&mut world, 300).unwrap();
+    assert_eq!((first.len(), left(&world)), (1, vec![(1, 200), (2, 500)]));
+    // Its answer was lost, and the phone died.
+    world.crash(0);
+    assert_eq!(recall(&mut world, 300).unwrap(), first);
+    assert_eq!(left(&world), [(1, 200), (2, 500)]);
+    let all = recall(&mut world, 800).unwrap();
+    assert_eq!((all.len(), all[0], left(&world)), (3, first[0], vec![(2, 200)]));
+    assert!(all.iter().all(|id| world.view(0, id).is_recall));
+    assert_eq!(world.balance(0).promised, amount(0), "nobody was promised anything");
+}
+
+#[test]
+fn nothing_is_recalled_unless_all_of_it_can_be() {
+    let mut world = village();
+    assert_eq!(recall(&mut world, 1_001), Err(PayError::Limit { left: amount(1_000) }));
+    assert_eq!(left(&world), [(1, 500), (2, 500)]);
+    assert_eq!(recall(&mut world, 1_000).unwrap().len(), 2);
+}
+
+#[test]
+fn who_is_cut_off_after_recalling_pays_the_rest_without_a_network() {
+    let mut world = village();
+    let recalled = recall(&mut world, 600).unwrap();
+    let request = world.request(1, 400);
+    let paid = world.pay(0, &request);
+    world.meet(0, 1, 60);
+    assert_eq!(world.word(1, &paid), "received");
+    assert_eq!(world.history(1).iter().map(|it| it.is_recall).collect::<Vec<_>>(), [false]);
+    assert!(recalled.iter().all(|id| world.word(0, id) == "received"));
+}
+
+#[test]
+fn no_half_is_asked_for_while_the_order_of_a_recall_may_be_on_its_way() {
+    let mut world = village();
+    let gateway = world.add_gateway();
+    recall(&mut world, 1_000).unwrap();
+    world.meet(0, gateway, 60);
+    assert_eq!(requests(&world), []);
+}
+
+#[test]
+fn a_copy_that_has_heard_of_its_original_recalls_nothing() {
+    let mut world = village();
+    let copy = world.add_copy(0);
+    let request = world.request(1, 100);
+    world.pay(copy, &request);
+    world.meet(copy, 1, 60);
+    world.meet(0, 1, 60);
+    assert!(recall(&mut world, 100).is_err());
+    assert!(world.history(0).iter().all(|it| !it.is_recall));
+}
+
+/// The payee is away, and somebody has the bank settle 1 for its sale of 400.
+#[test]
+fn a_sale_is_not_paid_by_another_sum_that_the_bank_has_settled() {
+    let mut world = village();
+    let other = world.add(3, 10_000);
+    let request = world.request(1, 400);
+    let less = world.pay(0, &PaymentRequest { amount: Some(amount(1)), ..request.clone() });
+    let entry = world.devices[0].store.item(&Key::entry(author(PHONE), less)).unwrap();
+    let named = [(0, less, Outcome::Settled)];
+    let told = world.bank.checkpoint_with(author(PHONE), 1, Some((0, less)), &named, |_| {});
+    world.publish(1, vec![told]);
+    world.publish(1, vec![entry]);
+    assert_eq!(world.word(1, &less), "settled");
+    let whole = world.pay(other, &request);
+    world.meet(other, 1, 60);
+    assert_eq!(world.word(1, &whole), "received");
 }

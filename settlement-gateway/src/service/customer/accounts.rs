@@ -3,18 +3,28 @@
 use super::{Call, Command, Customer};
 use crate::problem::Problem;
 use crate::service::Service;
-use crate::service::command::read;
+use crate::service::command::{find, read};
+use crate::service::payments::{Wanted, own};
 use crate::store::AccountRow;
+use crate::wire::payments::Payments;
 use hundi_api::counter::{Account, Accounts};
 use hundi_journal::account::CustomerId;
 use hundi_node::pasted;
 
 pub(super) fn commands() -> Vec<Command> {
-    vec![read("/v1/accounts", "Own accounts, with what can be paid online and offline.", list)]
+    vec![
+        read("/v1/accounts", "Own accounts, with what can be paid online and offline.", list),
+        find("/v1/accounts/{id}/payments", "What it paid and was paid.", payments),
+    ]
 }
 
 async fn list(Call { app, by: me, .. }: Call) -> Result<Accounts, Problem> {
     Ok(Accounts { accounts: render(&app, me.accounts.clone()).await? })
+}
+
+async fn payments(Call { app, by: me, at, .. }: Call, wanted: Wanted) -> Result<Payments, Problem> {
+    let (account, row) = me.account(Some(&at))?;
+    own(&app, (*account, row.currency), wanted).await
 }
 
 /// What accounts hold, as their owner sees it.

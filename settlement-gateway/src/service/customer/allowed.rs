@@ -156,7 +156,7 @@ async fn guardian(app: &Service, me: &Customer, paid: &Transfer) -> Result<(), P
         return Err(refused("guardian-payment", detail));
     }
     let held = move |bank: &Bank| bank.books().balance(Account::Customer(from), currency);
-    if i128::from(amount.minor()) > app.bank.ask(held).await? {
+    if paid.recalled.is_empty() && i128::from(amount.minor()) > app.bank.ask(held).await? {
         // What is not paid does not count for the day.
         return Err(no_funds());
     }

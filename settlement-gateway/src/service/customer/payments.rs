@@ -9,6 +9,7 @@ use crate::service::command::{change, read};
 use crate::service::money::{Transfer, transfer};
 use crate::service::{Service, cash, parse, sales, transfers};
 use crate::store::AccountRow;
+use data_encoding::HEXLOWER_PERMISSIVE;
 use hundi_api::counter::{Pay, Payee, Payment};
 use hundi_journal::account::CustomerId;
 use hundi_ledger::money::{Amount, Currency};
@@ -139,9 +140,10 @@ async fn pay_now(
         }
         _ => None,
     };
-    let reference = sale.unwrap_or(key);
+    let (reference, recalled) = (sale.unwrap_or(key), entries(&body.entries)?);
     let (to, to_row) = named.account;
-    let paid = Transfer { reference, from: *from, to, currency: row.currency, amount, memo };
+    let paid =
+        Transfer { reference, from: *from, to, currency: row.currency, amount, memo, recalled };
     if to_row.currency != row.currency {
         let (ours, theirs) = (row.currency, to_row.currency);
         return Err(Problem::conflict(format!(
@@ -154,6 +156,15 @@ async fn pay_now(
     done.map_err(|refused| match &named.asked {
         Some(asked) if sale.is_some() && refused.is_because("key-used") => sales::sold(asked),
         _ => refused,
+    })
+}
+
+/// Entries prove themselves, whoever brings them; how many there can be is bounded by the length of a request.
+fn entries(texts: &[String]) -> Result<Vec<Vec<u8>>, Problem> {
+    let read = texts.iter().map(|text| HEXLOWER_PERMISSIVE.decode(text.as_bytes()));
+    read.collect::<Result<_, _>>().map_err(|_| {
+        let detail = "send the entries as the device has answered them, in hexadecimal digits";
+        Problem::input(detail).because("entries")
     })
 }
 

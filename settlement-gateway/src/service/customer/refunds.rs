@@ -88,7 +88,9 @@ async fn return_to(
     }
     check_open(app, parse(&paid.from, "account").map_err(nothing)?).await.map_err(nothing)?;
     let currency = operation.currency;
-    let Err(error) = money::operate(app, operation, None, None).await.map_err(nothing)? else {
+    let Err(error) =
+        money::operate(app, Vec::new(), operation, None, None).await.map_err(nothing)?
+    else {
         return Ok(());
     };
     let AskBankError::Refused(HandleError::Operate(why)) = &error else {

@@ -203,6 +203,7 @@ async fn pay(
         currency: parse_currency(&request.currency).map_err(Problem::conflict)?,
         amount: Amount::new(request.amount)?,
         memo: Some(request.memo.clone()).filter(|memo| !memo.is_empty()),
+        recalled: Vec::new(),
     };
     transfer(app, me, &paid).await
 }

@@ -1,0 +1,103 @@
+//! Recalling: a device pays its own author. The bank moves that from the limit's reserve to the account at once, whichever earlier
+//! entries it lacks, so that the account can pay what no single promise could.
+
+use super::record::{Party, Record};
+use super::sign::Draft;
+use super::{PayError, Purpose, SignError, Wallet};
+use crate::step::Step;
+use alloc::vec::Vec;
+use hundi_ledger::body::{self, Plaintext};
+use hundi_ledger::codec::Text;
+use hundi_ledger::id::{Hash, RequestId};
+use hundi_ledger::money::Amount;
+use hundi_ledger::record::entry::Kind;
+use hundi_ledger::record::grant::Grant;
+use hundi_ledger::record::receipt::PayeeVerdict;
+use hundi_ledger::replica::Replica;
+use hundi_ledger::verdict::payer::{self, SpendError};
+
+/// Nobody has asked for it.
+const NO_REQUEST: RequestId = RequestId([0; 8]);
+
+impl Wallet {
+    /// Has so much on its way back to the account, and returns the entries that bring it, oldest first. What the bank has not decided
+    /// yet counts: asking twice recalls nothing twice. Nothing is signed unless all of it can be.
+    pub(crate) fn recall(
+        &mut self,
+        step: &mut Step<'_>,
+        replica: &Replica,
+        amount: Amount,
+    ) -> Result<Vec<Hash>, PayError> {
+        let mut on_way: Vec<&Record> =
+            self.open_records().filter(|it| it.is_on_way_back()).collect();
+        on_way.sort_unstable_by_key(|record| record.sequence());
+        let lacks = on_way.iter().fold(amount, |rest, it| rest.sub(it.sum).unwrap_or_default());
+        let mut entries: Vec<Hash> = on_way.iter().map(|record| record.id).collect();
+        for (grant, part) in self.parts_to_recall(step, replica, lacks)? {
+            entries.push(self.pay_own_author(step, replica, &grant, part)?);
+        }
+        Ok(entries)
+    }
+
+    /// The older grant first: the first entry under a newer one ends it.
+    fn parts_to_recall(
+        &self,
+        step: &Step<'_>,
+        replica: &Replica,
+        amount: Amount,
+    ) -> Result<Vec<(Grant, Amount)>, PayError> {
+        let me = self.keys.author;
+        if self.log.is_stopped() {
+            return Err(SignError::Stopped.into());
+        }
+        if replica.is_proven(&me) || replica.is_frozen(&me) {
+            return Err(PayError::Barred);
+        }
+        let (mut rest, mut parts) = (amount, Vec::new());
+        for grant in payer::grants_in_use(replica, step, &self.log, step.now()) {
+            let part = rest.min(payer::left(&self.log, grant));
+            // What is granted to a bearer, or for some payees only, is not the account's.
+            if part.is_zero() || grant.is_bearer() || grant.policy.is_some() {
+                continue;
+            }
+            // What payees would refuse the bank takes; but whoever has heard of another device with this key signs nothing.
+            if payer::may_promise(replica, step, &self.log, grant, part) == Err(SpendError::Barred)
+            {
+                return Err(PayError::Barred);
+            }
+            rest = rest.sub(part).unwrap_or_default();
+            parts.push(((***grant).clone(), part));
+        }
+        let left = amount.sub(rest).unwrap_or_default();
+        if rest.is_zero() { Ok(parts) } else { Err(PayError::Limit { left }) }
+    }
+
+    fn pay_own_author(
+        &mut self,
+        step: &mut Step<'_>,
+        replica: &Replica,
+        grant: &Grant,
+        amount: Amount,
+    ) -> Result<Hash, SignError> {
+        let (payee, request, category) = (self.keys.author, NO_REQUEST, 0);
+        let memo = Text::default();
+        let body = body::Payment { payee, request, memo, category, place: None, group: None };
+        let draft = Draft {
+            kind: Kind::PAYMENT,
+            grant,
+            amount,
+            sum: amount,
+            party: Some(Party { author: payee, sealing: self.keys.sealing.public() }),
+            plaintext: Some(Plaintext::Payment(body)),
+            purpose: Purpose::Payment { request, category },
+            memo: Text::default(),
+        };
+        let id = self.sign(step, draft)?;
+        // Its payee has nothing to answer, and so it is offered to nobody.
+        if let Some(record) = self.records.get(&id).cloned() {
+            let verdict = Some(PayeeVerdict::Accepted);
+            self.record_changed(step, replica, Record { verdict, ..record });
+        }
+        Ok(id)
+    }
+}

@@ -1,0 +1,146 @@
+//! One purse: an order brings along what a device has recalled from its limit, and the account pays.
+
+use super::{PASSWORD, customer};
+use crate::client::Api;
+use crate::gateway::{Running, audited, balance, init, open};
+use data_encoding::HEXLOWER;
+use hundi_people::{Made, Payee, Person};
+use serde_json::{Value, json};
+use std::time::{SystemTime, UNIX_EPOCH};
+
+/// Somebody with 50, of which 40 are set aside for a device, who has logged in.
+fn with_50(bank: &Api, people: &Api, seed: u8) -> (Person, Api, String) {
+    let (device, account) = open(bank, "Asha", seed, 5_000, 4_000);
+    let holder = json!({ "account": account, "phone": format!("98765 400{seed}"), "tier": 1 });
+    let link = bank.ok("/v1/holders", &holder);
+    let secret = link["url"].as_str().unwrap().split_once("#set=").unwrap().1;
+    let login = people.ok("/v1/passwords", &json!({ "secret": secret, "password": PASSWORD }));
+    (device, people.with_token(login["token"].as_str().unwrap()), account)
+}
+
+fn recall(device: &mut Person, minor: u64) -> Made {
+    let own = Payee::from(&*device);
+    device.pay(own, minor)
+}
+
+fn order(to: &str, minor: u64, recalled: &[&Made]) -> Value {
+    let entries: Vec<_> = recalled.iter().map(|made| HEXLOWER.encode(&made.item)).collect();
+    json!({ "to": to, "amount_minor": minor, "entries": entries })
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn with_50_somebody_pays_30_once_and_has_made_one_payment() {
+    let dir = tempfile::tempdir().unwrap();
+    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
+    let asked = gateway.with(move |bank| {
+        let (mut device, asha, from) = with_50(bank, &people, 11);
+        let (_, to) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
+        let pay = |body: &Value| asha.move_by("rice", "/v1/payments", body);
+        assert_eq!(pay(&order(&to, 3_000, &[])).1["code"], "funds");
+        // Too little pays nobody, and stays the owner's.
+        let first = recall(&mut device, 1_500);
+        assert_eq!(pay(&order(&to, 3_000, &[&first])).1["code"], "funds");
+        assert_eq!([balance(bank, &from), balance(bank, &to)], [2_500, 0]);
+        let second = recall(&mut device, 500);
+        let (status, paid) = pay(&order(&to, 3_000, &[&first, &second]));
+        assert_eq!(status, 200, "{paid}");
+        for again in [&[&first, &second][..], &[&second], &[]] {
+            assert_eq!(pay(&order(&to, 3_000, again)), (200, paid.clone()));
+        }
+        let own = &asha.read("/v1/accounts")["accounts"][0];
+        assert_eq!([&own["balance_minor"], &own["offline_minor"]], [0, 2_000]);
+        assert_eq!(balance(bank, &to), 3_000);
+
+        // Nobody reads of payments to oneself: staff, customer, phone, statement, day.
+        let list = format!("/v1/accounts/{from}/payments");
+        let at = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
+        let question = |about: &str| {
+            let signature = device.inquire(people.base(), about, at).to_string();
+            json!({ "author": device.author.to_string(), "at": at, "about": about, "signature": signature })
+        };
+        let of_phone = people.ok("/v1/account/payments", &question("limit=5"));
+        for told in [bank.read(&list), asha.read(&list), of_phone] {
+            let [only] = &told["payments"].as_array().unwrap()[..] else { panic!("{told}") };
+            assert_eq!([&only["id"], &only["other_name"]], [&paid["id"], &json!("Ravi")]);
+        }
+        let lines = people.ok("/v1/account", &question(""))["lines"].clone();
+        let mut moved: Vec<_> = lines.as_array().unwrap().iter().map(|it| it["change_minor"].as_i64()).collect();
+        moved.sort_unstable();
+        assert_eq!(moved, [Some(-3_000), Some(5_000)]);
+        let today = bank.read("/v1/days")["today"].as_str().unwrap().to_owned();
+        let statement = asha.read(&format!("/v1/accounts/all/statements/{}.json", &today[..4]));
+        assert_eq!(statement["accounts"][0]["lines"].as_array().unwrap().len(), 2, "{statement}");
+        let day = bank.read(&format!("/v1/days/{today}"));
+        assert_eq!(day["currencies"]["INR"]["payments"], 0, "{day}");
+        assert_eq!(asha.get(&format!("/v1/accounts/{to}/payments")).0, 404);
+        audited(bank);
+    });
+    asked.await;
+    gateway.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn entries_may_come_by_another_way_and_a_guardians_bounds_hold() {
+    let dir = tempfile::tempdir().unwrap();
+    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
+    let asked = gateway.with(move |bank| {
+        let (mut device, asha, from) = with_50(bank, &people, 11);
+        let (ravi, to) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
+        // Its payee has not come to the bank yet.
+        let late = device.pay(&open(bank, "Meera", 12, 100, 100).0, 500);
+        let ward = bank.read("/v1/holders?phone=98765%2040011")["holders"][0]["holder"].clone();
+        let ward = ward.as_str().unwrap();
+        bank.ok(&format!("/v1/holders/{ward}/guard"), &json!({ "phone": "98765 43211" }));
+        let allow = |bounds: Value| ravi.ok(&format!("/v1/wards/{ward}/allowance"), &bounds);
+        let recalled = recall(&mut device, 2_000);
+        let pay = |key, minor, recalled: &[&Made]| {
+            asha.move_by(key, "/v1/payments", &order(&to, minor, recalled))
+        };
+        for (bounds, code) in [
+            (json!({ "payment_max": 29 }), "guardian-payment"),
+            (json!({ "day_max": 29 }), "guardian-day"),
+            (json!({ "is_stopped": true }), "guardian-stopped"),
+        ] {
+            allow(bounds);
+            assert_eq!(pay("rice", 3_000, &[&recalled]).1["code"], code);
+        }
+        allow(json!({ "day_max": 40 }));
+        assert_eq!(
+            pay("rice", 3_500, &[&recalled]).1["code"],
+            "funds",
+            "it does not count for the day"
+        );
+        assert_eq!(pay("rice", 3_000, &[&recalled]).0, 200);
+
+        bank.submit(&[recall(&mut device, 1_000).item]);
+        assert_eq!(pay("tea", 1_000, &[]).0, 200);
+        assert_eq!([balance(bank, &from), balance(bank, &to)], [0, 4_000]);
+        bank.submit(&[late.item]);
+        let today = bank.read("/v1/days")["today"].as_str().unwrap().to_owned();
+        let day = &bank.read(&format!("/v1/days/{today}"))["currencies"]["INR"];
+        assert_eq!([&day["payments"], &day["paid_minor"]], [1, 500], "{day}");
+        let spoiled = json!({ "to": to, "amount_minor": 1, "entries": ["no"] });
+        assert_eq!(asha.move_by("x", "/v1/payments", &spoiled).1["code"], "entries");
+        audited(bank);
+    });
+    asked.await;
+    gateway.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn customers_do_not_read_who_is_behind_a_device_without_a_name() {
+    let dir = tempfile::tempdir().unwrap();
+    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
+    let asked = gateway.with(move |bank| {
+        let (shop, owner, account) = with_50(bank, &people, 11);
+        let (mut payer, _) = open(bank, "Meera", 12, 1_000, 1_000);
+        bank.submit(&[payer.pay(&shop, 700).item]);
+        let list = format!("/v1/accounts/{account}/payments");
+        assert_eq!(bank.read(&list)["payments"][0]["other_name"], "Meera");
+        let told = &owner.read(&list)["payments"][0];
+        assert_eq!(told["amount_minor"], 700);
+        assert!(told["other_name"].is_null() && told["other_account"].is_null(), "{told}");
+    });
+    asked.await;
+    gateway.stop().await;
+}
