@@ -3,12 +3,14 @@
 import { html, render, useCallback, useEffect, useState } from "/page/vendor/preact.js";
 import { Account } from "/page/account.js";
 import { Arrived, Credited } from "/page/arrived.js";
-import { keepListed, listed, merge } from "/page/credited.js";
+import { useBank } from "/page/credited.js";
 import { ask, brought, enter, phone, table, watch } from "/page/device.js";
 import { isPayment } from "/page/codes.js";
+import { History } from "/page/history.js";
 import { Again, Digits, Join, Unusable } from "/page/join.js";
+import { Limit } from "/page/limit.js";
 import { Online } from "/page/online.js";
-import { Ask, Collect, Confirm, Detail, History, Home, Limit, Message, Newcomer, Pay, Poster, Received } from "/page/screens.js";
+import { Ask, Collect, Confirm, Detail, Home, Message, Newcomer, Pay, Poster, Received } from "/page/screens.js";
 import { tellApart, waitsForPayee } from "/page/payment.js";
 import { People, Person, tellBank } from "/page/people.js";
 import { isPutAway, openSale, tellWithdrawn } from "/page/sale.js";
@@ -20,6 +22,9 @@ const LOOK_EVERY = 1000;
 const SAME_PURCHASE_S = 600;
 
 const SCREENS = { Account, Again, Credited, Digits, Home, Ask, Collect, Online, Pay, People, Person, Poster, Confirm, Detail, Received, History, Limit };
+
+/** Screens at which somebody waits for a payment. */
+const AWAITING = ["Ask", "Collect", "Poster", "Online"];
 
 /** Where somebody was, or wants to go. */
 function beginning() {
@@ -33,11 +38,9 @@ function Wallet() {
   const [problem, setProblem] = useState(null);
   const [device, setDevice] = useState({ state: "opening" });
   const [putOff, setPutOff] = useState(false);
-  // What was paid online, to this account and from it, as the bank has told it.
-  const [credits, setCredits] = useState(listed);
-  useEffect(() => keepListed(credits), [credits]);
   const [, redraw] = useState(0);
   const [at, setAt] = useState(beginning);
+  const bank = useBank(known ?? {}, AWAITING.includes(at.screen));
   const go = useCallback((screen, parts = {}) => {
     // The phone's own "back" leads to the keypad, and not out of the wallet.
     if (screen !== "Home" && !history.state) history.pushState("inside", "");
@@ -53,7 +56,9 @@ function Wallet() {
       }
       const [balance, { payments }] = await Promise.all([ask("/v1/balance"), ask("/v1/history")]);
       tellApart(payments);
-      setKnown({ own, balance, payments });
+      // What has not changed is not looked through again.
+      const said = JSON.stringify(payments);
+      setKnown((before) => ({ own, balance, said, payments: before?.said === said ? before.payments : payments }));
       setProblem(null);
     } catch (refused) {
       setProblem(refused);
@@ -100,7 +105,7 @@ function Wallet() {
   const reads = known.own?.digits && !putOff && at.screen === "Home";
   const Screen = SCREENS[reads ? "Digits" : at.screen];
   const later = () => { setPutOff(true); go("Home"); };
-  return html`<${Arrived} own=${known.own} payments=${known.payments} at=${at} go=${go} tell=${(all) => setCredits((before) => merge(before, all))} /><${Screen} key=${language} credits=${credits} ...${known} ...${at} go=${go} look=${look} later=${later} settle=${(paid) => setCredits((before) => [paid, ...before])} />`;
+  return html`<${Arrived} ...${bank} payments=${known.payments} at=${at} go=${go} /><${Screen} key=${language} ...${bank} ...${known} ...${at} go=${go} look=${look} later=${later} />`;
 }
 
 await speak();

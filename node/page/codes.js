@@ -16,7 +16,35 @@ export const isPayment = (text) => /^\s*HUNDI\*/i.test(text);
 
 export const Problem = ({ text }) => text && html`<p class="note problem" role="alert">${sentence(text)}</p>`;
 
+/** Keeps the screen on: one that has gone dark is no code. Browsers let go of it whenever the page is not seen. */
+function stayLit() {
+  let lock;
+  const light = () => { if (!document.hidden) lock = navigator.wakeLock?.request("screen").catch(() => null); };
+  light();
+  document.addEventListener("visibilitychange", light);
+  return () => {
+    document.removeEventListener("visibilitychange", light);
+    lock?.then((held) => held?.release());
+  };
+}
+
+/** A button that copies a text. Where the browser forbids that, the text is there to be copied by hand. */
+export function Copy({ text, label, kind }) {
+  const [state, setState] = useState("");
+  const copy = async () => {
+    try {
+      await navigator.clipboard.writeText(text);
+      setState("copied");
+    } catch {
+      setState("refused");
+    }
+  };
+  if (state === "refused") return html`<label class="small" role="alert">${say("no-copy")}<textarea rows="1" readonly value=${text} onFocus=${(it) => it.target.select()}></textarea></label>`;
+  return html`<button class=${kind} onClick=${copy}>${state ? say("copied") : label}</button>`;
+}
+
 export function Code({ text, name = say("code") }) {
+  useEffect(stayLit, []);
   const { size, path } = useMemo(() => {
     const rows = encodeQR(text, "raw", { ecc: "low", border: 1 });
     const path = rows.map((row, y) => row.map((dark, x) => (dark ? `M${x} ${y}h1v1h-1z` : "")).join("")).join("");
@@ -25,31 +53,23 @@ export function Code({ text, name = say("code") }) {
   return html`<div class="code"><svg viewBox="0 0 ${size} ${size}" shape-rendering="crispEdges" role="img" aria-label=${name}><path fill="#111" d=${path} /></svg></div>`;
 }
 
-/** What the other party of a payment reads off this screen; nothing when it knows already. */
+/** What the other party of a payment reads off this screen, unless it knows already. */
 export function Handover({ id, state, text }) {
-  const [codes, setCodes] = useState([]);
+  const [codes, setCodes] = useState(null);
   const [at, setAt] = useState(0);
-  const [copied, setCopied] = useState(false);
   useEffect(() => { ask(`/v1/payments/${id}/codes`).then((said) => setCodes(said.codes), () => {}); }, [id, state]);
   useEffect(() => {
-    if (codes.length === 0) return;
+    if (!codes?.length) return;
     shows(codes.join("\n"));
     const timer = setInterval(() => setAt((at) => at + 1), EACH);
-    // A screen that goes dark in the middle is no code.
-    const lit = navigator.wakeLock?.request("screen").catch(() => null);
     return () => {
       shows(null);
       clearInterval(timer);
-      lit?.then((lock) => lock?.release());
     };
   }, [codes]);
-  if (codes.length === 0) return null;
-  const copy = async () => {
-    await navigator.clipboard.writeText(codes.join("\n"));
-    setCopied(true);
-  };
+  if (!codes?.length) return codes && html`<p class="soft">${say("they-know")}</p>`;
   return html`<${Code} text=${codes[at % codes.length]} name=${say("payment-code")} /><p>${text}</p>
-    <button class="chip" onClick=${copy}>${say(copied ? "copied" : "copy-text")}</button>`;
+    <${Copy} kind="chip" text=${codes.join("\n")} label=${say("copy-text")} />`;
 }
 
 /** Gives whatever is read to `read`, which says whether that was enough. */
@@ -99,10 +119,11 @@ export function Scanner({ read, begin, scanned, start }) {
   useEffect(() => { if (scanned) takeAll(scanned.split("\n")); }, [scanned]);
   useEffect(() => { if (start) scan(); }, []);
   const picture = async ({ target }) => {
-    const text = target.files[0] && (await readPicture(target.files[0]));
+    if (!target.files[0]) return;
+    const { text, why } = await readPicture(target.files[0]).then((text) => ({ text, why: "no-code" }), () => ({ why: "no-picture" }));
     // The same file may be another picture the next time.
     target.value = "";
-    text ? take(text) : setProblem(say("no-code"));
+    text ? take(text) : setProblem(say(why));
   };
   const paste = async ({ target }) => {
     // Codes of a payment come several at once, whatever a messenger puts around them.

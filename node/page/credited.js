@@ -1,52 +1,120 @@
-// Money that moved on the account without any phone's promise: paid in, or paid online by somebody. The bank tells it at the next
-// contact, and what came once.
+// What only the bank knows: the account, and its payments that this phone has not made or taken itself. They stay here for times
+// without a network.
 
+import { useEffect, useMemo, useState } from "/page/vendor/preact.js";
 import { ask } from "/page/device.js";
 import { answer } from "/page/online.js";
-import { openSale } from "/page/sale.js";
 
-const TOLD = "credited";
-/** The list of what was paid online, for times without a network. */
-const LISTED = "listed";
+/** Where the list is kept, and from when on the bank is asked for it the next time. */
+const [LISTED, SINCE] = ["listed", "listed-since"];
+/** How often the bank is asked: while somebody waits for a payment, and else; milliseconds. */
+const [ASK_OFTEN, ASK_EVERY] = [2000, 30_000];
+/** Payments in one answer. */
+const AT_ONCE = 200;
+/** So far back the list is read again when the page is opened, seconds: a payee may have refused what the bank had paid. */
+const AGAIN_S = 7 * 86_400;
 
-export const listed = () => JSON.parse(localStorage.getItem(LISTED) ?? "[]");
-export const forgetListed = () => localStorage.removeItem(LISTED);
+let rows = JSON.parse(localStorage.getItem(LISTED) ?? "[]");
+let since = Number(localStorage.getItem(SINCE));
 
-export function keepListed(all) {
+export const forgetListed = () => [LISTED, SINCE].forEach((name) => localStorage.removeItem(name));
+
+function keep(all) {
+  const text = JSON.stringify(all);
+  const isNew = text !== JSON.stringify(rows);
+  if (isNew) rows = all;
   try {
-    localStorage.setItem(LISTED, JSON.stringify(all));
+    if (isNew || since !== Number(localStorage.getItem(SINCE))) {
+      localStorage.setItem(LISTED, text);
+      localStorage.setItem(SINCE, since);
+    }
   } catch {
     // A full memory keeps the list of before: the bank has all of it.
   }
+  return rows;
 }
 
-/** A line of the account as the list of payments has them. */
-const asPayment = (currency) => ({ at, change_minor: change, name, request }) =>
-  ({ direction: change > 0 ? "in" : "out", kind: "payment", state: "settled", amount_minor: Math.abs(change), returned_minor: 0, currency, time: at, name, memo: "", request });
+/** How far a payment is, in the words of a device. What came to nothing has none. */
+const STATES = { settled: "settled", contested: "contested", submitted: "delivered", provisional: "delivered", header_only: "delivered" };
 
-/** What the bank tells now. This phone knows more of what it has paid itself, and maybe earlier. */
-export function merge(before, told) {
-  const own = before.filter((it) => it.key);
-  const isSame = (one, other) => other.direction === "out" && one.time === other.time && one.amount_minor === other.amount_minor;
-  return [...own.filter((it) => !told.some((line) => isSame(it, line))), ...told.map((line) => own.find((it) => isSame(it, line)) ?? line)];
+/** A payment of the bank's list as a device has them. It has an `id` only there. */
+const asPayment = (currency) => ({ id, at, direction, kind, standing, amount_minor, other, other_name, memo, request, refund_of }) =>
+  ({ ref: id, direction, kind, state: STATES[standing], amount_minor, currency, time: at, counterparty: other ?? undefined, name: other_name ?? undefined, memo: memo ?? "", request, refund_of });
+
+/** What the bank tells, in place of what was known since `from`. This phone knows more of what it has ordered itself. */
+function merge(before, told, from) {
+  // Earlier releases kept no reference.
+  const isSame = (own, line) => (own.ref ? own.ref === line.ref : line.direction === "out" && own.time === line.time && own.amount_minor === line.amount_minor);
+  const ordered = before.filter((it) => it.key);
+  const withOrder = (line) => {
+    const own = ordered.find((it) => isSame(it, line));
+    return own ? { ...line, key: own.key, request: own.request, counterparty: own.counterparty } : line;
+  };
+  const stays = (it) => (it.key ? !told.some((line) => isSame(it, line)) : it.ref && it.time < from);
+  return [...told.filter((it) => it.state).map(withOrder), ...before.filter(stays)];
 }
 
-/** What has come since the last time; nothing on a phone that asks for the first time. `all` are those between people. */
-export async function credited() {
-  const { lines, currency } = await ask("/v1/account", {});
-  const come = lines.filter((it) => it.what === "counter" && it.change_minor > 0);
-  const since = (at) => come.filter((it) => it.at >= at).length;
-  const told = JSON.parse(localStorage.getItem(TOLD));
-  const last = come[0]?.at ?? told?.at ?? 0;
-  localStorage.setItem(TOLD, JSON.stringify({ at: last, many: since(last) }));
-  // Two may come in one second, and the second one later than this question.
-  const fresh = told ? come.slice(0, Math.max(0, since(told.at) - told.many)) : [];
-  // Whoever pays at the counter by the code that is held up has paid the sale.
-  const sale = openSale()?.request;
-  // Whoever pays less by its number has not paid it.
-  const paid = sale && come.find((it) => it.request === sale.request && it.change_minor >= (sale.amount_minor ?? 0));
-  const all = lines.filter((it) => it.what === "counter" && it.name).map(asPayment(currency));
-  answer(all);
-  if (paid) return { all, minor: paid.change_minor, currency, name: paid.name, isSale: true };
-  return { all, minor: fresh.reduce((sum, it) => sum + it.change_minor, 0), currency, name: fresh.length === 1 ? fresh[0].name : null };
+/** Whether the bank has answered since the page was opened. */
+let isRead = false;
+
+/** Asks for all that is new, however much that is. `here` are the ids of what the device has. */
+async function hear(here, isWaiting) {
+  // What is not decided is asked for until it is, but not every moment.
+  const open = isWaiting ? [] : rows.filter((it) => it.state !== "settled").map((it) => it.time);
+  const from = Math.max(0, Math.min(since - (isRead ? 0 : AGAIN_S), ...open));
+  const told = [];
+  for (let before; before !== null; ) {
+    const about = `from=${from}&limit=${AT_ONCE}${before ? `&before=${before}` : ""}`;
+    const { payments, currency, next } = await ask("/v1/account/payments", { about });
+    told.push(...payments.map(asPayment(currency)));
+    before = next;
+  }
+  [since, isRead] = [Math.max(since, told[0]?.time ?? 0), true];
+  answer(told);
+  return keep(merge(rows, told.filter((it) => !here.has(it.ref)), from));
+}
+
+/** Without what the device has, and each with what was given back of it. */
+function shown(all, here) {
+  const returned = new Map();
+  for (const { refund_of: of, amount_minor: minor, state } of all) {
+    if (of && state === "settled") returned.set(of, (returned.get(of) ?? 0) + minor);
+  }
+  return all.filter((it) => !here.has(it.ref)).map((it) => ({ ...it, returned_minor: returned.get(it.ref) ?? 0 }));
+}
+
+/** Asks now, and again a while after each answer, as long as the page is seen. Without a network it is asked the next time. */
+function again(pause, question, heard) {
+  let [timer, isWanted] = [0, true];
+  const look = async () => {
+    if (!document.hidden) await question().then((said) => isWanted && heard(said), () => {});
+    if (isWanted) timer = setTimeout(look, pause);
+  };
+  look();
+  return () => {
+    isWanted = false;
+    clearTimeout(timer);
+  };
+}
+
+/**
+ * `credits` are those payments, and `isHeard` says that the bank has told them since the page was opened. `account` is there while the
+ * bank answers. `settle` adds what this phone has just had paid.
+ */
+export function useBank({ own, balance, payments = [] }, isWaiting) {
+  const [list, setList] = useState({ all: rows });
+  const [account, setAccount] = useState(null);
+  const here = useMemo(() => new Set(payments.map((it) => it.id)), [payments]);
+  // Before the digits were compared, the bank says nothing of the account.
+  const isThere = Boolean(own?.online && !own.digits);
+  useEffect(() => {
+    if (isThere) return again(isWaiting ? ASK_OFTEN : ASK_EVERY, () => hear(here, isWaiting), (all) => setList({ all, isHeard: true }));
+  }, [isThere, isWaiting, here.size]);
+  useEffect(() => {
+    if (isThere) return again(ASK_EVERY, () => ask("/v1/account", {}), setAccount);
+    setAccount(null);
+  }, [isThere, list.all, balance?.left_minor, balance?.promised_unsettled_minor, balance?.received_settled_minor]);
+  const credits = useMemo(() => shown(list.all, here), [list.all, here]);
+  const settle = (paid) => setList((before) => ({ ...before, all: keep([paid, ...rows.filter((it) => it.ref !== paid.ref)]) }));
+  return { credits, isHeard: list.isHeard, account, settle };
 }

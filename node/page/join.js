@@ -1,7 +1,7 @@
 // A phone that belongs to no bank yet, or cannot be used as it is.
 
 import { html, useEffect, useState } from "/page/vendor/preact.js";
-import { ask, beginAgain, brought, stay } from "/page/device.js";
+import { ask, beginAgain, brought, openHere, stay } from "/page/device.js";
 import { Problem, Scanner } from "/page/codes.js";
 import { forgetListed } from "/page/credited.js";
 import { toNext } from "/page/languages.js";
@@ -13,7 +13,7 @@ export function Unusable({ state, detail }) {
   return html`<section class="screen"><div class="middle" role="alert">
     <h1 class="name">${say(`device-${state}`)}</h1><p class="soft">${say(`device-${state}-why`)}</p>
     ${detail && state !== "full" && html`<p class="note small">${detail}</p>`}</div>
-    ${state !== "elsewhere" && html`<button class="do" onClick=${() => location.reload()}>${say("open-again")}</button>`}
+    ${state === "elsewhere" ? html`<button class="do" onClick=${openHere}>${say("open-here")}</button>` : html`<button class="do" onClick=${() => location.reload()}>${say("open-again")}</button>`}
   </section>`;
 }
 

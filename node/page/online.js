@@ -5,7 +5,8 @@ import { LogIn } from "/page/account.js";
 import { Problem } from "/page/codes.js";
 import { ask } from "/page/device.js";
 import { sendOnce } from "/page/once.js";
-import { called } from "/page/payment.js";
+import { called, sureness } from "/page/payment.js";
+import { payFromPurse } from "/page/purse.js";
 import { clock, day, has, money, say } from "/page/words.js";
 
 const KEPT = "online";
@@ -59,19 +60,19 @@ async function send(payment) {
     return { wrong: refused.status ? why(refused) : say("not-reached"), isBarred: refused.code === "no-login" };
   }
   const keep = (sent) => save([...others(payment), ...(sent ? [sent] : [])]);
-  const order = ({ key, order }) => ask("/v1/counter/payments", { token: login.token, key, order });
+  const order = ({ key, order }) => payFromPurse(order, (order) => ask("/v1/counter/payments", { token: login.token, key, order }));
   // What cannot be kept could not be asked for again.
   const { done, refused, isClear, isFull } = await sendOnce({ kept, fresh: payment, keep, send: order }).catch(() => ({ isFull: true }));
   if (isFull) return { wrong: say("device-full") };
   if (refused) return isClear ? { wrong: why(refused) } : {};
   keep(undefined);
-  return { paid: { ...payment, order: undefined, name: done.to_name, time: done.at, state: "settled" } };
+  return { paid: { ...payment, order: undefined, ref: done.id, name: done.to_name, time: done.at, state: "settled" } };
 }
 
-/** One such payment: it `begins` now, has no answer yet, or was made. */
+/** One such payment: it `begins` now, or has no answer yet. Or any of the bank's list. */
 export function Online({ payment, begins, credits, go, settle }) {
-  const [{ isBusy, wrong, problem, isBarred, ...state }, setState] = useState({ isBusy: begins, paid: payment.state === "settled" && payment });
-  const paid = state.paid || among(credits, payment);
+  const [{ isBusy, wrong, problem, isBarred, ...state }, setState] = useState({ isBusy: begins, paid: !payment.order && payment });
+  const paid = credits.find((it) => it.ref && it.ref === state.paid?.ref) ?? (state.paid || among(credits, payment));
   const pay = async () => {
     setState({ isBusy: true });
     const came = await send(payment);
@@ -81,14 +82,17 @@ export function Online({ payment, begins, credits, go, settle }) {
   useEffect(() => { if (begins) pay(); }, []);
   const { amount_minor: minor, currency, memo, time } = paid || payment;
   const sum = money(minor, currency);
-  const who = say("to", { name: called(paid || payment) });
+  const who = say(payment.direction === "in" ? "from" : "to", { name: called(paid || payment) });
   const mark = (marks, text, isSure) => html`<span class="marks big ${isSure ? "sure" : ""}" aria-hidden="true">${marks}</span><p class="name">${text}</p>`;
   const parties = html`<div class="sum ${sum.length > 9 ? "long" : "less"}">${sum}</div><p class="name">${who}</p><p>${memo}</p>`;
   const done = html`<button class="do" onClick=${() => go("Home")}>${say("done")}</button>`;
   const bar = html`<header class="bar"><h1>${day(time)}, ${clock(time)}</h1></header>`;
   if (isBusy && !paid) return html`<section class="screen">${bar}<div class="middle" role="status">${parties}<p class="soft">${say("joining")}</p></div></section>`;
   if (paid) {
-    return html`<section class="screen">${bar}<div class="middle" role="status">${parties}${mark("●●●", say("settled-out"), true)}<p class="soft">${say("paid-online")}</p></div>${done}</section>`;
+    const { marks, text, sure } = sureness(paid);
+    const returned = paid.returned_minor > 0 && `${say("refund")}: ${money(paid.returned_minor, currency)}`;
+    const more = returned || (paid.kind === "refund" ? say("refund") : sure && paid.direction === "out" && say("paid-online"));
+    return html`<section class="screen">${bar}<div class="middle" role="status">${parties}${mark(marks, text, sure)}<p class=${returned ? "name" : "soft"}>${more}</p></div>${done}</section>`;
   }
   if (wrong) {
     // A sum that nobody got does not look like one that somebody did.

@@ -23,6 +23,9 @@ export function called({ name, counterparty, payee }) {
   return ownName(author) ?? (author && shared.has(name) ? `${name} (${author.slice(2, 6)})` : name) ?? `${author.slice(0, 10)}…`;
 }
 
+/** What is said aloud when money has come. */
+export const spoken = (sum, name) => say(name ? "say-received" : "say-received-alone", { sum, name });
+
 /** Who pays and is paid; what renews a limit is nobody's payment. */
 export const isPayment = ({ kind }) => kind === "payment" || kind === "refund";
 

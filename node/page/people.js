@@ -9,9 +9,18 @@ import { say } from "/page/words.js";
 const KEPT = "people";
 /** As many as the bank keeps. */
 const MOST = 200;
+/** Letters of a name. */
+const NAME_MAX = 60;
+
+/** What was read last: every row of a list asks for a name. */
+const read = {};
 
 /** Those there are, and whose change the bank has not heard of. */
-const load = () => JSON.parse(localStorage.getItem(KEPT) ?? '{"people":[],"unsaid":[]}');
+function load() {
+  const text = localStorage.getItem(KEPT) ?? '{"people":[],"unsaid":[]}';
+  if (text !== read.text) Object.assign(read, { text, kept: JSON.parse(text) });
+  return read.kept;
+}
 const save = (kept) => localStorage.setItem(KEPT, JSON.stringify(kept));
 const byName = (people) => people.sort((one, other) => one.name.localeCompare(other.name));
 
@@ -21,10 +30,15 @@ export const isFull = () => people().length >= MOST;
 /** What this phone's owner calls somebody, if anything. */
 export const ownName = (author) => people().find((it) => it.author === author)?.name;
 
-/** Keeps somebody, or forgets whoever has no name any more. */
-export function keep(person) {
+/** A name without what messengers put around it, and nobody sees. Joiners belong to the letters of some scripts. */
+const seen = (name) => name.replace(/(?![\u200c\u200d])[\p{Cc}\p{Cf}]/gu, "").trim();
+
+/** Keeps somebody, or forgets whoever has no name any more. Two of one name are told apart by their numbers. */
+export function keep({ author, name, link }) {
   const { people, unsaid } = load();
-  const others = people.filter((it) => it.author !== person.author);
+  const others = people.filter((it) => it.author !== author);
+  const isTaken = others.some((it) => it.name === seen(name));
+  const person = { author, name: isTaken ? `${seen(name).slice(0, NAME_MAX - 7)} (${author.slice(2, 6)})` : seen(name), link };
   const [kept, changed] = [person.name ? [...others, person] : others, unsaid.filter((it) => it.author !== person.author)];
   save({ people: byName(kept), unsaid: [...changed, person] });
   tellBank();
@@ -42,7 +56,8 @@ async function exchange() {
   const tell = (about) => ask("/v1/account/contacts", { about });
   try {
     for (const person of load().unsaid) {
-      await tell(JSON.stringify(person));
+      // What the bank will never take does not hold up the rest.
+      await tell(JSON.stringify({ ...person, name: seen(person.name) })).catch((refused) => { if (refused.status !== 400) throw refused; });
       const { people, unsaid } = load();
       save({ people, unsaid: unsaid.filter((it) => JSON.stringify(it) !== JSON.stringify(person)) });
     }
@@ -78,15 +93,15 @@ export function People({ go }) {
 /** Another name for somebody, or none any more. */
 export function Person({ person, go }) {
   const [name, setName] = useState(person.name);
-  const isTaken = people().some((it) => it.author !== person.author && it.name === name.trim());
+  const isTaken = people().some((it) => it.author !== person.author && it.name === seen(name));
   const change = (name) => {
     keep({ ...person, name });
     go(people().length > 0 ? "People" : "Pay");
   };
   return html`<section class="screen"><header class="bar"><h1>${person.name}</h1></header>
-    <div class="middle"><label>${say("name")}<input maxlength="60" value=${name} onInput=${(it) => setName(it.target.value)} /></label>
+    <div class="middle"><label>${say("name")}<input maxlength=${NAME_MAX} value=${name} onInput=${(it) => setName(it.target.value)} /></label>
       <p class="soft small">${say("own-name")}</p><${Problem} text=${isTaken && say("name-taken")} /></div>
-    <button class="do" disabled=${!name.trim() || isTaken} onClick=${() => change(name.trim())}>${say("save")}</button>
+    <button class="do" disabled=${!seen(name) || isTaken} onClick=${() => change(seen(name))}>${say("save")}</button>
     <button class="or" onClick=${() => change("")}>${say("forget")}</button>
     <button class="or" onClick=${() => go("People")}>${say("back")}</button></section>`;
 }

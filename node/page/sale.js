@@ -17,6 +17,9 @@ export async function begin(minor, memo) {
   return sale;
 }
 
+/** Whether a payment is that of a request: whoever pays less by its number has not paid it. */
+export const pays = (payment, request) => payment.request === request.request && payment.amount_minor >= (request.amount_minor ?? 0);
+
 export const end = () => localStorage.removeItem(KEPT);
 
 /** Takes it back: whoever pays it later gets the money back. Returns the payment that has come before, if one has. */

@@ -1,34 +1,24 @@
 // What a person sees, a screen at a time. One thing to do on each, within reach of a thumb.
 
 import { html, useEffect, useRef, useState } from "/page/vendor/preact.js";
+import { markTold } from "/page/arrived.js";
 import { ask, brought, shows } from "/page/device.js";
-import { Code, Handover, Problem, Scanner, isPayment as isPaymentCode } from "/page/codes.js";
-import { called, findable, isPayment, isUrgent, sureness, takings, waitsForPayee, why } from "/page/payment.js";
+import { Code, Copy, Handover, Problem, Scanner, isPayment as isPaymentCode } from "/page/codes.js";
+import { Back, Bar, Marks, Sum } from "/page/parts.js";
+import { called, isUrgent, spoken, sureness, takings, waitsForPayee, why } from "/page/payment.js";
 import { draft, isOfBank, unanswered, useAccount } from "/page/online.js";
 import { isFull, keep, ownName, people } from "/page/people.js";
-import { begin, end, openSale, putAway, takeBack } from "/page/sale.js";
+import { spendable } from "/page/purse.js";
+import { begin, end, openSale, pays, putAway, takeBack } from "/page/sale.js";
+import { announce, speakAloud } from "/page/sound.js";
 import { toNext } from "/page/languages.js";
-import { clock, date, day, decimals, language, money, readSum, say, sign, speakAloud, switchLanguage, typing, weekday } from "/page/words.js";
+import { clock, date, day, decimals, language, money, readSum, say, sign, switchLanguage, typing, weekday } from "/page/words.js";
 
 /** For how long a code on the wall can be paid, seconds. */
 const POSTER_S = 365 * 86_400;
 
-function Marks({ payment, big }) {
-  const { marks, sure, text } = sureness(payment);
-  return html`<span class="marks ${sure ? "sure" : ""} ${big ? "big" : ""}" role="img" aria-label=${text}>${marks}</span>`;
-}
-
-function Sum({ minor, currency, less }) {
-  const text = money(minor, currency);
-  return html`<div class="sum ${text.length > 9 ? "long" : ""} ${less ? "less" : ""}">${text}</div>`;
-}
-
-function Bar({ title, children }) {
-  return html`<header class="bar"><h1>${title}</h1>${children}</header>`;
-}
-
-const Back = ({ go, to = "Home", text = say("back") }) =>
-  html`<button class="or" onClick=${() => go(to)}>${text}</button>`;
+/** What the bank's clock shows, seconds. */
+const bankNow = (own) => Date.now() / 1000 - (own?.clock_ahead_s ?? 0);
 
 /** Something to read and, where that helps, a command to type. */
 export function Message({ text, command }) {
@@ -48,9 +38,9 @@ export function Newcomer() {
 }
 
 /** Types a sum: to be paid it, or for nothing yet. */
-export function Home({ own, balance, payments, credits, go, look }) {
-  const [text, setText] = useState("");
-  const [memo, setMemo] = useState("");
+export function Home({ typed, own, balance, account, payments, credits, go }) {
+  const [text, setText] = useState(typed?.text ?? "");
+  const [memo, setMemo] = useState(typed?.memo ?? "");
   const [problem, setProblem] = useState("");
   const { currency, left_minor: left, expiry } = balance;
   const [invitation] = useState(brought.invitation);
@@ -63,14 +53,14 @@ export function Home({ own, balance, payments, credits, go, look }) {
   const press = (key) => setText((old) => {
     if (key === "⌫") return old.slice(0, -1);
     // A zero in front is no digit of the sum, and nothing typed after it is lost.
-    const next = `${old}${key}`.replace(/^0+(?=\d)/, "").replace(/^\./, "0.");
-    const shape = new RegExp(`^\\d{1,9}(\\.\\d{0,${decimals(currency)}})?$`);
+    const next = `${old}${key}`.replace(/^0+(?=\d)/, "").replace(/^[.,]/, "0$&");
+    const shape = new RegExp(`^(\\d,?){1,9}(\\.\\d{0,${decimals(currency)}})?$`);
     return shape.test(next) ? next : old;
   });
   useEffect(() => {
-    const type = ({ key, target }) => {
-      if (target.tagName === "INPUT") return;
-      if (/^[\d.]$/.test(key)) press(key);
+    const type = ({ key, target, ctrlKey, altKey, metaKey }) => {
+      if (target.tagName === "INPUT" || ctrlKey || altKey || metaKey) return;
+      if (/^[\d.,]$/.test(key)) press(key);
       if (key === "Backspace") press("⌫");
     };
     addEventListener("keydown", type);
@@ -94,11 +84,13 @@ export function Home({ own, balance, payments, credits, go, look }) {
   const [silent] = unanswered();
   const late = useRef(null);
   late.current = silent ?? late.current;
-  const limit = own?.frozen || balance.barred ? say("stopped") : expiry ? say("limit", { sum: money(left, currency), day: weekday(expiry) }) : say("no-limit");
+  const isStopped = own?.frozen || balance.barred;
+  const limit = isStopped ? say("stopped") : expiry ? say("limit", { sum: money(left, currency), day: weekday(expiry) }) : say("no-limit");
+  const purse = account && !isStopped ? html`<b>${say("you-have", { sum: money(spendable(account, balance), currency) })}</b>${expiry && say("of-it", { limit })}` : limit;
   return html`<section class="screen">
     <header class="bar">
-      <button class="chip" ...${toNext(language)} onClick=${async () => { await switchLanguage(); look(); }} />
-      ${own?.digits ? html`<button class="chip" onClick=${() => go("Digits")}>${say("your-bank")} ${own.digits}</button>` : html`<button class="chip" onClick=${() => go("Limit")}>${limit}</button>`}
+      <button class="chip" ...${toNext(language)} onClick=${async () => { await switchLanguage(); go("Home", { typed: { text, memo } }); }} />
+      ${own?.digits ? html`<button class="chip" onClick=${() => go("Digits")}>${say("your-bank")} ${own.digits}</button>` : html`<button class="chip purse" onClick=${() => go("Limit")}>${purse}</button>`}
     </header>
     <div class="middle">
       <h1 class="sum ${text.length > 6 ? "long" : ""}" aria-live="polite">${typing(text, currency)}</h1>
@@ -124,10 +116,9 @@ function useOwn({ uri }) {
 }
 
 /** The payee's code, until it is paid. */
-export function Ask({ request, memo, payments, go }) {
-  const [copied, setCopied] = useState(false);
+export function Ask({ own: phone, request, memo, payments, go }) {
   const own = useOwn(request);
-  const come = payments.filter((it) => it.direction === "in" && it.request === request.request && it.state !== "delivered");
+  const come = payments.filter((it) => it.direction === "in" && pays(it, request) && it.state !== "delivered");
   // Of two who pay at the same moment one is refused, and the sale is paid.
   const paid = come.find((it) => sureness(it).sure) ?? come.find((it) => it.verdict !== "RefusedRequest");
   useEffect(() => {
@@ -139,11 +130,18 @@ export function Ask({ request, memo, payments, go }) {
     const before = await takeBack({ request });
     if (!before) go("Home");
   };
-  useEffect(() => { shows(request.uri); return () => shows(null); }, []);
-  const copy = async () => {
-    await navigator.clipboard.writeText(request.uri);
-    setCopied(true);
+  useEffect(() => { shows(request.uri); return () => shows(null); }, [request.uri]);
+  const anew = async () => {
+    const before = await takeBack({ request });
+    if (!before) go("Ask", await begin(request.amount_minor, memo));
   };
+  if (request.expires < bankNow(phone)) {
+    return html`<section class="screen"><${Bar} title=${memo || say("get-paid")} />
+      <div class="middle" role="status"><p class="name">${say("ended")}</p><p class="soft">${say("ended-why", { time: clock(request.expires) })}</p></div>
+      <button class="do" onClick=${anew}>${say("new-code")}</button>
+      <button class="or" onClick=${() => go("Collect", { start: true })}>${say("scan-payer")}</button>
+      <button class="or" onClick=${cancel}>${say("take-back")}</button></section>`;
+  }
   const poster = async () => {
     await takeBack({ request });
     go("Poster", { request: await ask("/v1/requests", { memo, standing: true, expires_s: POSTER_S }), memo });
@@ -156,7 +154,7 @@ export function Ask({ request, memo, payments, go }) {
       <p class="soft small">${own.payee && called(own)}</p></div>
     <button class="do" onClick=${() => go("Collect", { start: true })}>${say("scan-payer")}</button>
     ${!request.amount_minor && html`<button class="or" onClick=${poster}>${say("poster")}</button>`}
-    <div class="row"><button class="or" onClick=${copy}>${say(copied ? "copied" : "copy")}</button>
+    <div class="row"><${Copy} key=${request.uri} kind="or" text=${request.uri} label=${say("copy")} />
       <button class="or" onClick=${cancel}>${say("take-back")}</button></div>
   </section>`;
 }
@@ -178,12 +176,11 @@ export function Poster({ request, memo, go }) {
 export function Received({ id, payments, go }) {
   const payment = payments.find((it) => it.id === id);
   const { marks, sure, text } = sureness(payment);
-  const said = say("say-received", { sum: money(payment.amount_minor, payment.currency), name: payment.name ?? "" });
+  const said = spoken(money(payment.amount_minor, payment.currency), payment.name);
   useEffect(() => {
     if (openSale()?.request.request === payment.request) end();
-    speakAloud(said);
-    navigator.vibrate?.(200);
-  }, []);
+    announce(said);
+  }, [id]);
   return html`<section class="screen">
     <${Bar} title=${payment.memo} />
     <div class="middle" role="status"><div class="seal ${sure ? "" : "doubt"}" aria-hidden="true">${sure ? "✓" : marks}</div>
@@ -200,7 +197,7 @@ export function Received({ id, payments, go }) {
 export function Pay({ go, scanned }) {
   const read = async (text, all) => {
     if (isPaymentCode(text)) {
-      go("Collect", { scanned: all, pays: true });
+      go("Collect", { scanned: all, isPayer: true });
       return true;
     }
     go("Confirm", { uri: text, asked: await ask("/v1/requests/read", { uri: text }) });
@@ -216,12 +213,12 @@ export function Pay({ go, scanned }) {
 const last = {};
 
 /** Reads a payment, or its receipt, off the other phone's screen. */
-export function Collect({ payments, go, look, scanned, start, pays }) {
+export function Collect({ payments, go, look, scanned, start, isPayer }) {
   const [part, setPart] = useState("");
   const read = async (text) => {
     if (!isPaymentCode(text)) {
       // Whoever wanted to pay still may.
-      if (pays) return go("Pay", { scanned: text });
+      if (isPayer) return go("Pay", { scanned: text });
       throw new Error(say("not-payment"));
     }
     const { payment, read, of } = await ask("/v1/codes", { text });
@@ -236,15 +233,18 @@ export function Collect({ payments, go, look, scanned, start, pays }) {
     // An earlier payment, shown once more, is not this one; it may have come by way of the bank a moment ago.
     const before = payments.find((it) => it.id === payment && it.direction === "in" && sureness(it).sure);
     const isSale = before && before.request === openSale()?.request.request;
-    await look();
     const { direction, state } = await ask(`/v1/payments/${payment}`);
+    const isCome = direction === "in" && ["received", "settled"].includes(state);
+    if (isCome) markTold(payment);
+    await look();
     if (before && !isSale) return go("Detail", { id: payment, again: true });
-    go(direction === "in" && ["received", "settled"].includes(state) ? "Received" : "Detail", { id: payment });
+    go(isCome ? "Received" : "Detail", { id: payment });
     return true;
   };
   return html`<section class="screen"><${Bar} title=${say("scan-payer")} />
     ${part && html`<p class="soft" role="status">${part}</p>`}
-    <${Scanner} read=${read} begin=${say("scan-payer")} scanned=${scanned} start=${start} /><${Back} go=${go} /></section>`;
+    <${Scanner} read=${read} begin=${say("scan-payer")} scanned=${scanned} start=${start} />
+    <button class="or" onClick=${() => (openSale() && !isPayer ? go("Ask", openSale()) : go("Home"))}>${say("back")}</button></section>`;
 }
 
 /** Whom, how much, and why not where it cannot be. */
@@ -256,7 +256,7 @@ export function Confirm({ own, uri, asked, balance, payments, credits, go, look 
   const [another, setAnother] = useState(false);
   const [keeps, setKeeps] = useState(false);
   // Whoever has not answered may only have missed the code: nobody pays twice for that.
-  const now = Date.now() / 1000 - (own?.clock_ahead_s ?? 0);
+  const now = bankNow(own);
   // Codes of earlier versions do not say that they are on a wall: one that can be paid tomorrow is.
   const [isPoster, isOver] = [asked.standing || asked.expires > now + 86_400, asked.expires < now];
   const online = !isPoster && credits.find((it) => it.direction === "out" && it.request === asked.request);
@@ -274,7 +274,7 @@ export function Confirm({ own, uri, asked, balance, payments, credits, go, look 
   const isAbove = minor > most && own?.online && !own.digits && !own.frozen && !balance.barred && !isOver && !asked.is_own && !paid;
   const account = useAccount(Boolean(isAbove));
   const canOnline = isAbove && account && isOfBank(account, asked.payee);
-  const isOnline = canOnline && minor <= account.balance_minor;
+  const isOnline = canOnline && minor <= spendable(account, balance);
   const [silent, missed] = [useRef(null), useRef(null)];
   silent.current ??= !paid && unanswered().find((it) => it.counterparty === asked.payee);
   if (silent.current && !another) {
@@ -328,7 +328,7 @@ export function Confirm({ own, uri, asked, balance, payments, credits, go, look 
   if (most === 0) hint = say(own?.digits ? "digits-first" : own?.frozen || balance.barred ? "stopped-why" : "no-limit-why");
   const isAsking = isAbove && account === undefined;
   if (isAsking) hint = "";
-  if (canOnline) hint = isOnline ? "" : say("above-account", { sum: money(account.balance_minor, currency) });
+  if (canOnline) hint = isOnline ? "" : say("above-account", { sum: money(spendable(account, balance), currency) });
   if (isOver) hint = say("over", { time: clock(asked.expires) });
   if (asked.is_own) hint = say("refused-own");
   if (paid) hint = say("paid-before");
@@ -376,12 +376,14 @@ export function Detail({ id, again, shown, payments, go, look }) {
   const share = async () => {
     const sum = money(payment.amount_minor, payment.currency);
     const what = payment.kind === "refund" ? say("refund") : payment.memo;
-    const receipt = [`${sum} ${say(direction, { name: called(payment) })}`, what, time, text, id].filter(Boolean).join("\n");
+    const returned = payment.returned_minor > 0 && `${say("refund")}: ${money(payment.returned_minor, payment.currency)}`;
+    const receipt = [`${sum} ${say(direction, { name: called(payment) })}`, what, time, text, returned, id].filter(Boolean).join("\n");
     try {
       await (navigator.share ? navigator.share({ text: receipt }) : navigator.clipboard.writeText(receipt));
       setShared(!navigator.share);
-    } catch {
+    } catch ({ name }) {
       // Whoever closes the list of apps shares with nobody.
+      if (name !== "AbortError") setProblem(say("no-share"));
     }
   };
   const reason = (ended || payment.direction === "in") && html`<p class="soft">${why(payment)}</p>`;
@@ -419,70 +421,5 @@ export function Detail({ id, again, shown, payments, go, look }) {
     <button class="or" onClick=${share}>${say(shared ? "copied" : "receipt")}</button>
     <${Back} go=${go} to="History" text=${say("history")} />
     <button key="done" class="do" onClick=${() => go("Home")}>${say("done")}</button>
-  </section>`;
-}
-
-/** Everything, newest first, a heading for each day with what came in. */
-export function History({ own, payments, credits, go }) {
-  const [wanted, setWanted] = useState("");
-  const days = new Map();
-  const all = [...payments.filter(isPayment), ...credits].sort((one, other) => other.time - one.time);
-  for (const payment of all.filter((it) => findable(it).includes(wanted.trim().toLowerCase()))) {
-    const name = day(payment.time);
-    days.set(name, [...(days.get(name) ?? []), payment]);
-  }
-  const open = (payment) => {
-    if (payment.id) return go("Detail", { id: payment.id });
-    payment.direction === "out" ? go("Online", { payment }) : go("Account");
-  };
-  const row = (payment) => html`<li><button onClick=${() => open(payment)}>
-    <span class="who">${called(payment)}</span>
-    <span class="much">${payment.direction === "in" ? "" : "− "}${money(payment.amount_minor, payment.currency)}</span>
-    <span class="soft small who">${clock(payment.time)}${payment.kind === "refund" ? ` · ${say("refund")}` : payment.memo && ` · ${payment.memo}`}</span>
-    <${Marks} payment=${payment} /></button></li>`;
-  const total = (rows) => {
-    const { currency, ...sums } = takings(rows);
-    const parts = Object.entries(sums).map(([kind, minor]) => minor > 0 && say(`day-${kind}`, { sum: money(minor, currency) }));
-    return parts.filter(Boolean).join(" · ");
-  };
-  return html`<section class="screen">
-    <${Bar} title=${say("history")} />
-    ${all.length > 0 && html`<input type="search" aria-label=${say("search")} placeholder=${say("search")} value=${wanted} onInput=${(it) => setWanted(it.target.value)} />`}
-    <div class="list">${[...days].map(([name, rows]) => html`<h2><span>${name}</span><span>${total(rows)}</span></h2><ul class="list">${rows.map(row)}</ul>`)}
-      ${days.size === 0 && html`<div class="middle"><p class="soft">${say(all.length ? "not-found" : "nothing-yet")}</p></div>`}</div>
-    ${own && html`<button class="or" onClick=${() => go("Account")}>${say("account")}</button>`}
-    <button class="do" onClick=${() => go("Home")}>${say("back")}</button>
-  </section>`;
-}
-
-/** What can be promised, until when, and how to have more. */
-export function Limit({ own, balance, payments, go, look }) {
-  const { currency, expiry, left_minor: left, can_pay_now_minor: once, asked_minor: asked } = balance;
-  const [sum, setSum] = useState("");
-  const [problem, setProblem] = useState("");
-  const last = payments.find((it) => it.asked_minor > 0);
-  const stopped = own?.frozen || balance.barred;
-  const wish = async () => {
-    try {
-      await ask("/v1/limit", { limit_minor: readSum(sum, currency) });
-      setSum("");
-      setProblem("");
-      await look();
-    } catch (refused) {
-      setProblem(refused.message);
-    }
-  };
-  return html`<section class="screen">
-    <${Bar} title=${say("your-limit")} />
-    <div class="middle"><${Sum} minor=${left} currency=${currency} />
-      <p>${stopped ? say("stopped-why") : expiry ? say("limit-until", { day: day(expiry), once: money(once, currency) }) : say(balance.ended ? "limit-ended" : "no-limit-why")}</p>
-      <p class="soft small">${say(stopped ? "stopped-again" : "limit-renews")}</p>
-      ${own?.clock_ahead_s ? html`<p class="soft small">${say(own.clock_ahead_s > 0 ? "clock-ahead" : "clock-behind", { minutes: Math.round(Math.abs(own.clock_ahead_s) / 60) })}</p>` : null}
-      ${asked && html`<p class="note">${say("asked", { sum: money(asked, currency) })}</p>`}
-      <${Problem} text=${problem || (!asked && last?.reason)} />
-      ${!stopped && html`<label>${say("other-limit", { currency: sign(currency) })}<input inputmode="decimal" value=${sum} onInput=${(it) => setSum(it.target.value)} /></label>`}</div>
-    ${!stopped && html`<button class="do" onClick=${wish}>${say("ask-bank")}</button>`}
-    ${own && html`<button class="or" onClick=${() => go("Account")}>${say("account")}</button>`}
-    <${Back} go=${go} />
   </section>`;
 }

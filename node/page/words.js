@@ -33,17 +33,21 @@ export const told = (code, detail) => (has(`refused-${code}`) ? say(`refused-${c
 
 const locale = () => LANGUAGES[language].locale;
 
-/** How many decimals people write. */
-export function decimals(currency) {
-  return new Intl.NumberFormat("en", { style: "currency", currency }).resolvedOptions().maximumFractionDigits;
+/** A format is made once: that takes a hundred times as long as using it. */
+const formats = new Map();
+function format(Kind, how, place = locale()) {
+  const name = JSON.stringify([Kind.name, place, how]);
+  return formats.get(name) ?? formats.set(name, new Kind(place, how)).get(name);
 }
+
+/** How many decimals people write. */
+export const decimals = (currency) => format(Intl.NumberFormat, { style: "currency", currency }, "en").resolvedOptions().maximumFractionDigits;
 
 /** A sum with its currency, without decimals that are zero. */
 export function money(minor, currency) {
   const digits = decimals(currency);
   const whole = minor % 10 ** digits === 0;
-  const shown = { style: "currency", currency, minimumFractionDigits: whole ? 0 : digits };
-  return new Intl.NumberFormat(locale(), shown).format(minor / 10 ** digits);
+  return format(Intl.NumberFormat, { style: "currency", currency, minimumFractionDigits: whole ? 0 : digits }).format(minor / 10 ** digits);
 }
 
 /** How people write a currency. */
@@ -70,27 +74,18 @@ export function readSum(text, currency) {
   return Number(digits + part.padEnd(decimals(currency), "0"));
 }
 
-/** A sum while it is typed with the keypad. */
+/** A sum while it is typed. A comma stays where it was typed: whoever reads the sum asks what it means. */
 export function typing(text, currency) {
   const [whole, ...part] = (text || "0").split(".");
-  return money(0, currency).replace(/0/, [new Intl.NumberFormat(locale()).format(whole), ...part].join("."));
+  return money(0, currency).replace(/0/, [whole.includes(",") ? whole : format(Intl.NumberFormat).format(whole), ...part].join("."));
 }
 
 /** A text with a capital at its beginning. */
 export const sentence = (text) => (text ? text[0].toUpperCase() + text.slice(1) : "");
 
-const written = (seconds, parts) => new Intl.DateTimeFormat(locale(), parts).format(seconds * 1000);
+const written = (seconds, parts) => format(Intl.DateTimeFormat, parts).format(seconds * 1000);
 export const clock = (seconds) => written(seconds, { hour: "numeric", minute: "2-digit" });
-export const day = (seconds) => written(seconds, { weekday: "long", day: "numeric", month: "long" });
+const year = (seconds) => (new Date(seconds * 1000).getFullYear() === new Date().getFullYear() ? undefined : "numeric");
+export const day = (seconds) => written(seconds, { weekday: "long", day: "numeric", month: "long", year: year(seconds) });
 export const date = (seconds) => written(seconds, { dateStyle: "long" });
 export const weekday = (seconds) => written(seconds, { weekday: "long" });
-
-/** Says a text aloud, by a voice that is on the device. */
-export function speakAloud(text) {
-  const voices = globalThis.speechSynthesis?.getVoices() ?? [];
-  const voice = voices.find((it) => it.localService && it.lang.startsWith(language));
-  if (!voice) return;
-  const spoken = new SpeechSynthesisUtterance(text);
-  spoken.voice = voice;
-  speechSynthesis.speak(spoken);
-}

@@ -69,6 +69,21 @@ function restart() {
   setTimeout(() => document.hidden || worker || start(), 500);
 }
 
+/** Where the windows of this wallet tell each other that one of them wants it. */
+const windows = new BroadcastChannel("hundi");
+windows.onmessage = () => {
+  if (!worker) return;
+  stop();
+  state = { state: "elsewhere" };
+  heard(state);
+};
+
+/** Has any other window let go of the wallet, and opens it here. */
+export function openHere() {
+  windows.postMessage("wanted");
+  if (!worker) start();
+}
+
 /** Whether somebody has touched the page since it was opened. */
 let touched = false;
 /** Whether a newer page has taken over: this one goes on with what it has, and is loaded anew before it needs more. */
@@ -92,7 +107,8 @@ export async function enter() {
   const manifest = Object.assign(document.createElement("link"), { rel: "manifest", href: "/page/manifest.webmanifest" });
   document.head.append(manifest);
   for (const touch of ["pointerdown", "keydown"]) addEventListener(touch, () => { touched = true; }, { capture: true, once: true });
-  start();
+  // Whoever has scanned a link with the camera wants to go on with it.
+  brought.request || brought.invitation ? openHere() : start();
   const seen = () => {
     if (document.hidden) return stop();
     if (stale) return location.reload();

@@ -6,6 +6,10 @@ const FILES = ["device.0", "device.1"];
 const RETRY = [500, 10_000];
 /** So often the files are tried again before anybody is told that another page has them: one that is closed takes a moment. */
 const TRIES_QUIET = 3;
+/** What browsers say of a file that another page has: most of them, and those of iPhones. */
+const HELD = ["NoModificationAllowedError", "InvalidStateError"];
+/** The bank says something every 25 seconds: a line that is silent for so long is dead, milliseconds. */
+const SILENCE = 80_000;
 /** How often the bank is asked whether somebody has compared the digits. */
 const KNOCK_EVERY = 2_000;
 /** After so long without an answer the bank is not reached, milliseconds: a bad network may be silent for ever. */
@@ -19,6 +23,7 @@ let device;
 let disks = [];
 let socket = null;
 let wake;
+let silence;
 let retry = RETRY[0];
 
 /** Tells the device what happened, and carries out what it says. */
@@ -84,7 +89,7 @@ async function openFiles() {
       return;
     } catch (error) {
       disks.forEach((disk) => disk.close());
-      if (error.name !== "NoModificationAllowedError") throw error;
+      if (!HELD.includes(error.name)) throw error;
       // Another page has them, or had them a moment ago: what was typed stays meanwhile.
       if (tries > TRIES_QUIET) postMessage({ state: "elsewhere" });
       await pause(300);
@@ -150,23 +155,36 @@ async function logIn() {
 const payAtCounter = ({ token, key, order }) => askBank("/v1/payments", order, { authorization: `Bearer ${token}`, "idempotency-key": key });
 
 /** Calls the bank, and calls again whenever the line is gone. */
-async function connect() {
+function connect() {
   if (socket || !phone().joined) return;
   socket = new WebSocket(`${location.origin.replace(/^http/, "ws")}/v1/link`);
   socket.binaryType = "arraybuffer";
-  socket.onopen = async () => {
+  const listen = (patience) => {
+    clearTimeout(silence);
+    silence = setTimeout(hangUp, patience);
+  };
+  listen(PATIENCE);
+  socket.onopen = () => {
     retry = RETRY[0];
     tell("connected");
     askBank("/v1/bank").then(({ now_ms }) => tell({ clock: { bank_ms: now_ms } }), () => {});
   };
-  socket.onmessage = ({ data }) => tell("frame", new Uint8Array(data));
-  socket.onclose = async () => {
-    socket = null;
-    tell("disconnected");
-    await pause(retry);
-    retry = Math.min(2 * retry, RETRY[1]);
-    connect();
+  socket.onmessage = ({ data }) => {
+    listen(SILENCE);
+    tell("frame", new Uint8Array(data));
   };
+  socket.onclose = hangUp;
+}
+
+/** Gives the line up, without waiting for a goodbye that a dead one never brings. */
+function hangUp() {
+  if (!socket) return;
+  clearTimeout(silence);
+  Object.assign(socket, { onopen: null, onmessage: null, onclose: null }).close();
+  socket = null;
+  tell("disconnected");
+  setTimeout(connect, retry);
+  retry = Math.min(2 * retry, RETRY[1]);
 }
 
 /** Until somebody has compared the digits. */
@@ -197,8 +215,9 @@ opened.then((said) => {
   if (said.state !== "open") return;
   connect();
   knock();
-  // Whoever comes back into the village does not wait.
-  addEventListener("online", () => { retry = RETRY[0]; connect(); });
+  // Whoever comes back into the village does not wait, also not for the line of before.
+  addEventListener("online", () => { retry = RETRY[0]; hangUp(); connect(); });
+  addEventListener("offline", hangUp);
 });
 
 onmessage = async ({ data }) => {

@@ -9,6 +9,7 @@ use hundi_testnet::town::paths;
 use hundi_testnet::town::world::copy_dir;
 use serde_json::{Value, json};
 use std::path::Path;
+use tempfile::TempDir;
 
 /// Opens "Your account" from the keypad.
 fn open_account(window: &Window<'_>) {
@@ -112,9 +113,9 @@ fn what_is_above_the_limit_is_paid_from_the_account() {
     let code = bank.dir().join("code.png");
 
     // More than there is: it says how much there is.
-    ask(&ravi, "4500", "rice", &code);
+    ask(&ravi, "5001", "rice", &code);
     scan(&asha, &code);
-    asha.sees("your account has ₹4,000").unwrap();
+    asha.sees("You have ₹5,000. That is not enough").unwrap();
     keep(&asha, "above-account-dark");
     asha.press("Not now").unwrap();
     ravi.press("Cancel").unwrap();
@@ -164,13 +165,67 @@ fn ask_again(payer: &Window<'_>) {
     payer.until(is_paid, "an answer").unwrap();
 }
 
-/// The bank's answers to two payments are lost on the way: the sale of a shop, and the code on its wall.
-#[test]
-fn a_lost_answer_makes_nobody_pay_twice() {
+/// A bank whose phones also run that script on their device's thread, and the folder of its page.
+fn bank_whose_phones(script: &str) -> (Counter, TempDir) {
     let mut bank = Counter::open().unwrap();
     let page = tempfile::tempdir().unwrap();
     copy_dir(&paths::page().unwrap(), page.path()).unwrap();
     let worker = page.path().join("worker.js");
+    let code = std::fs::read_to_string(&worker).unwrap();
+    std::fs::write(&worker, format!("{code}\n{script}")).unwrap();
+    std::fs::remove_file(worker.with_added_extension("gz")).unwrap();
+    bank.serve(page.path()).unwrap();
+    (bank, page)
+}
+
+/// Of 50, 20 and 20 are set aside and 10 are on the account. An order of 30 is cut at every step; one of 29 meets a gateway of an
+/// earlier release; one of 50 nothing at all.
+#[test]
+fn who_has_50_pays_any_sum_up_to_it_once() {
+    let (bank, _page) = bank_whose_phones(
+        "const [reach, cuts] = [fetch, new Set()];
+        const cut = (step) => { if (!cuts.has(step) && cuts.add(step)) throw new TypeError('lost'); };
+        globalThis.fetch = async (path, request) => {
+            const { amount_minor, entries } = path === '/v1/payments' ? JSON.parse(request.body) : {};
+            if (amount_minor === 2900 && entries) return Response.json({ detail: 'unknown field' }, { status: 422 });
+            if (amount_minor !== 3000) return reach(path, request);
+            cut(entries ? 'order with entries' : 'order');
+            const answer = await reach(path, request);
+            cut(`answer ${answer.status}`);
+            return answer;
+        };",
+    );
+    let driver = Driver::start().unwrap();
+    let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
+    let code = bank.dir().join("code.png");
+    for (name, sum, left) in [("Asha", 30, 20), ("Meera", 29, 21), ("Kiran", 50, 0)] {
+        let invitation = json!({ "name": name, "limit_minor": 4_000, "fund_minor": 5_000 });
+        let invited: Value = bank.client().post("/v1/invitations", &invitation).unwrap();
+        let payer = driver.open(PHONE, false).unwrap();
+        payer.go(invited["url"].as_str().unwrap()).unwrap();
+        bank.confirm(&payer, |_| ()).unwrap();
+        payer.sees("₹40 until").unwrap();
+        payer.sees("You have ₹50").unwrap();
+        keep(&payer, "you-have");
+        ask(&ravi, &sum.to_string(), "rice", &code);
+        scan(&payer, &code);
+        payer.press(&format!("Pay ₹{sum}")).unwrap();
+        ask_again(&payer);
+        ravi.sees(&format!("from {name}")).unwrap();
+        ravi.press("Next customer").unwrap();
+        payer.press("Done").unwrap();
+        payer.sees(&format!("You have ₹{left}")).unwrap();
+        payer.press("All payments").unwrap();
+        payer.sees(&format!("− ₹{sum}")).unwrap();
+        assert_eq!(payer.run("return document.querySelectorAll('.list li').length").unwrap(), 1);
+        assert_eq!(held(&bank, name), left * 100);
+    }
+    assert_eq!(held(&bank, "Ravi's Tea"), 510_900);
+}
+
+/// The bank's answers to two payments are lost on the way: the sale of a shop, and the code on its wall.
+#[test]
+fn a_lost_answer_makes_nobody_pay_twice() {
     let loses = "
         const [reach, lost] = [fetch, new Set()];
         globalThis.fetch = async (path, request) => {
@@ -180,10 +235,7 @@ fn a_lost_answer_makes_nobody_pay_twice() {
             lost.add(key);
             throw new TypeError('lost');
         };";
-    let code = std::fs::read_to_string(&worker).unwrap();
-    std::fs::write(&worker, format!("{code}\n{loses}")).unwrap();
-    std::fs::remove_file(worker.with_added_extension("gz")).unwrap();
-    bank.serve(page.path()).unwrap();
+    let (bank, _page) = bank_whose_phones(loses);
     let driver = Driver::start().unwrap();
     let [ravi, asha] =
         ["Ravi's Tea", "Asha"].map(|name| bank.welcome(&driver, name, false).unwrap());

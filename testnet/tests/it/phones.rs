@@ -1,6 +1,8 @@
 //! Phones that are nothing but a page: they join with a paper, pay by way of their bank, and by codes without any network.
 //! Real browsers, a real gateway. They need `hundi-testnet page` first, as `testnet/test.sh` does it.
 
+mod dead_ends;
+
 use crate::until;
 use hundi_testnet::browser::{Driver, INSECURE, Window};
 use hundi_testnet::camera::film;

@@ -1,0 +1,52 @@
+// One purse: what the account holds and what is set aside for this phone are one sum, and any of it can be paid while the bank answers.
+
+import { ask } from "/page/device.js";
+
+/** How often the bank is asked anew after it has found too little on the account, and the pause between, milliseconds. */
+const [TRIES, PAUSE] = [4, 1000];
+/** So many pauses the link may take to bring entries to the bank: it talks every 15 seconds. */
+const LINK_PAUSES = 40;
+
+const pause = () => new Promise((done) => setTimeout(done, PAUSE));
+const lacking = async (minor) => minor - (await ask("/v1/account", {})).balance_minor;
+
+/**
+ * All that can be paid now. Account and reserve are of one moment, so that nothing counts twice; what this phone has promised and the
+ * bank has not heard of is not in its `balance` any more.
+ */
+export const spendable = (account, balance) =>
+  account.balance_minor + Math.min(balance.left_minor, account.devices.find((it) => it.is_this)?.reserved_minor ?? 0);
+
+/** A gateway of an earlier release does not know `entries`. */
+const isEarlier = ({ status, code }) => status === 422 && !code;
+
+/**
+ * Has the account pay an order by `send`. What the account lacks this phone recalls from its limit, and the bank takes both together.
+ * Recalling pays nobody: only the order does, once.
+ */
+export async function payFromPurse(order, send) {
+  let entries = [];
+  for (let tries = 0; ; tries++) {
+    try {
+      return await send(entries.length > 0 ? { ...order, entries } : order);
+    } catch (refused) {
+      if (tries === TRIES || !(refused.code === "funds" || (entries.length > 0 && isEarlier(refused)))) throw refused;
+      // A new half of the limit may have taken the money, and be on its way here.
+      if (tries > 0) await pause();
+      entries = await (isEarlier(refused) ? byLink : recall)(order.amount_minor);
+    }
+  }
+}
+
+/** The entries that bring the account to that sum; none where it has so much, or where this phone has too little. */
+async function recall(minor) {
+  const lacks = await lacking(minor);
+  if (lacks <= 0) return [];
+  return ask("/v1/recall", { amount_minor: lacks }).then((it) => it.entries, () => []);
+}
+
+/** Waits until the link has brought the account to that sum: the order then needs no entries. */
+async function byLink(minor) {
+  for (let pauses = 0; pauses < LINK_PAUSES && (await lacking(minor)) > 0; pauses++) await pause();
+  return [];
+}

@@ -1,0 +1,177 @@
+//! Wherever somebody gets, the wallet says what has happened, once, and how to go on.
+
+use super::keep;
+use hundi_testnet::browser::{Driver, Window};
+use hundi_testnet::counter::Counter;
+use serde_json::{Value, json};
+
+/// Asks the device in the page.
+fn device(phone: &Window<'_>, path: &str, body: &Value) -> Value {
+    phone
+        .run(&format!("return import('/page/device.js').then((it) => it.ask({path:?}, {body}))"))
+        .unwrap()
+}
+
+/// Begins a sale, and returns its link.
+fn sell(shop: &Window<'_>, sum: &str) -> Value {
+    sum.chars().for_each(|key| shop.press(&key.to_string()).unwrap());
+    shop.press("Get paid").unwrap();
+    shop.sees("Hold this to their phone").unwrap();
+    shop.run("return JSON.parse(localStorage.sale).request.uri").unwrap()
+}
+
+/// Notes what is said aloud, with voices that come late, as those of Chrome do.
+const VOICES: &str = "
+    let voices = [];
+    const speech = Object.assign(new EventTarget(), {
+        getVoices() {
+            setTimeout(() => { voices = [{ lang: 'en-IN', localService: true }]; speech.dispatchEvent(new Event('voiceschanged')); });
+            return voices;
+        },
+        speak: ({ text }) => { if (text) sessionStorage.said = `${sessionStorage.said ?? ''}${text}.`; },
+    });
+    Object.defineProperty(window, 'speechSynthesis', { value: speech });
+    window.SpeechSynthesisUtterance = class { constructor(text) { this.text = text; } };";
+
+#[test]
+fn each_payment_is_told_once_whatever_the_shop_looks_at() {
+    let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let [shop, asha] =
+        ["Ravi's Tea", "Asha"].map(|name| bank.welcome(&driver, name, false).unwrap());
+    shop.command("Page.addScriptToEvaluateOnNewDocument", &json!({ "source": VOICES })).unwrap();
+    shop.run("location.reload()").unwrap();
+    let said =
+        || shop.run("return sessionStorage.said ?? ''").unwrap().as_str().unwrap().to_owned();
+    let hears = |sum: &str| shop.until(|| Ok(said().contains(sum)), sum).unwrap();
+
+    // While it scans; and "Back" there leads to the sale.
+    let uri = sell(&shop, "40");
+    shop.press("Scan their screen").unwrap();
+    shop.press("Back").unwrap();
+    shop.sees("Hold this to their phone").unwrap();
+    shop.press("Scan their screen").unwrap();
+    device(&asha, "/v1/payments", &json!({ "uri": uri }));
+    shop.press("Next customer").unwrap();
+    hears("₹40");
+
+    // After it has left the code: no sale stays open for the next customer to leave by.
+    let uri = sell(&shop, "41");
+    shop.run("history.back()").unwrap();
+    shop.sees("Pay somebody").unwrap();
+    device(&asha, "/v1/payments", &json!({ "uri": uri }));
+    hears("₹41");
+    assert_eq!(shop.run("return localStorage.sale ?? null").unwrap(), Value::Null);
+
+    // Two while the page is closed.
+    let wall = device(&shop, "/v1/requests", &json!({ "standing": true, "expires_s": 999_999 }));
+    let page = shop.run("return location.href").unwrap();
+    shop.go(&format!("{}v1/bank", page.as_str().unwrap())).unwrap();
+    for minor in [4_200, 4_300] {
+        device(
+            &asha,
+            "/v1/payments",
+            &json!({ "uri": wall["uri"], "amount_minor": minor, "again": true }),
+        );
+    }
+    shop.go(page.as_str().unwrap()).unwrap();
+    ["₹42", "₹43"].into_iter().for_each(hears);
+    keep(&shop, "two-arrived");
+    assert_eq!(said().matches(" received from Asha.").count(), 4, "{}", said());
+}
+
+#[test]
+fn the_list_has_all_payments_of_the_account_however_many() {
+    let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let shop = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
+    let post = |path: &str, body: Value| bank.client().post::<Value>(path, &body).unwrap();
+    let to = device(&shop, "/v1/account", &json!({}))["account"].clone();
+    let from =
+        post("/v1/accounts", json!({ "name": "Asha", "currency": "INR" }))["account"].clone();
+    post(
+        &format!("/v1/accounts/{}/fund", from.as_str().unwrap()),
+        json!({ "amount_minor": 900_000 }),
+    );
+    for minor in [200_000].into_iter().chain([1_000; 210]) {
+        post(
+            "/v1/operations",
+            json!({ "kind": "transfer", "account": from, "to": to, "amount_minor": minor }),
+        );
+    }
+    shop.run("location.reload()").unwrap();
+    shop.sees("You have ₹9,100").unwrap();
+    shop.press("All payments").unwrap();
+    let rows = || {
+        shop.run("scrollTo(0, document.documentElement.scrollHeight); return document.querySelectorAll('.list li').length")
+    };
+    shop.until(|| Ok(rows()? == 211), "all rows").unwrap();
+    shop.write("input[type=search]", "2000").unwrap();
+    shop.until(|| Ok(rows()? == 1), "the oldest").unwrap();
+
+    // What is given back at the counter is no income.
+    let give_back = format!(
+        "return import('/page/device.js').then(async ({{ ask }}) => {{
+            const {{ token }} = await ask('/v1/logins/device', {{}});
+            const headers = {{ authorization: `Bearer ${{token}}`, 'content-type': 'application/json', 'idempotency-key': 'back' }};
+            const {{ payments }} = await (await fetch(`/v1/accounts/${{{to}}}/payments?amount_minor=200000`, {{ headers }})).json();
+            return (await fetch(`/v1/payments/${{payments[0].id}}/refunds`, {{ method: 'POST', headers, body: '{{\"amount_minor\":50000}}' }})).status;
+        }})"
+    );
+    assert_eq!(shop.run(&give_back).unwrap(), 200);
+    shop.run("location.reload()").unwrap();
+    shop.sees("You have ₹8,600").unwrap();
+    shop.press("All payments").unwrap();
+    shop.write("input[type=search]", "2000").unwrap();
+    shop.sees("₹1,500 received").unwrap();
+    shop.press("₹2,000").unwrap();
+    shop.sees("Returned: ₹500").unwrap();
+}
+
+#[test]
+fn what_cannot_be_done_is_said_with_a_way_on() {
+    let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let shop = bank.welcome(&driver, "Ravi's Tea", true).unwrap();
+    let keys = "for (const [key, ctrlKey] of [['1'], ['2'], ['1', true], [','], ['5'], ['0']])
+        document.body.dispatchEvent(new KeyboardEvent('keydown', { key, ctrlKey, bubbles: true }))";
+    shop.run(keys).unwrap();
+    shop.press("हिन्दी").unwrap();
+    shop.press("English").unwrap();
+    shop.press("Get paid").unwrap();
+    shop.sees("Do you mean 12.50 or 1250?").unwrap();
+
+    // A code that has ended is not held up.
+    let request =
+        device(&shop, "/v1/requests", &json!({ "amount_minor": 4_000, "expires_s": 600 }));
+    shop.run(&format!(
+        "localStorage.sale = JSON.stringify({{ request: {request}, memo: '' }}); location.reload()"
+    ))
+    .unwrap();
+    shop.sees("Hold this to their phone").unwrap();
+    shop.run("window.now = Date.now; Date.now = () => window.now() + 601_000").unwrap();
+    shop.sees("This code has ended").unwrap();
+    keep(&shop, "code-ended-dark");
+    let anew = "[...document.querySelectorAll('button')].find((it) => it.textContent === 'Show a new code').click(); Date.now = window.now";
+    shop.run(anew).unwrap();
+    let is_new = format!(
+        "return JSON.parse(localStorage.sale ?? 'null')?.request.request > '' && !localStorage.sale.includes({})",
+        request["request"]
+    );
+    shop.until(|| Ok(shop.run(&is_new)? == true), "a new code").unwrap();
+
+    shop.run("navigator.clipboard.writeText = () => Promise.reject(new Error('no'))").unwrap();
+    shop.press("Copy it as a link").unwrap();
+    shop.sees("does not let the page copy").unwrap();
+    keep(&shop, "no-copy-dark");
+    shop.press("Scan their screen").unwrap();
+    let picture = bank.dir().join("photo.heic");
+    std::fs::write(&picture, b"ftypheic").unwrap();
+    shop.write("input[type=file]", picture.to_str().unwrap()).unwrap();
+    shop.sees("cannot read that picture").unwrap();
+
+    // Another window wants the wallet.
+    shop.run("new BroadcastChannel('hundi').postMessage('wanted')").unwrap();
+    shop.sees("open in another window").unwrap();
+    keep(&shop, "elsewhere-dark");
+    shop.press("Use it here").unwrap();
+    shop.press("Back").unwrap();
+    shop.sees("Hold this to their phone").unwrap();
+}
