@@ -261,7 +261,7 @@ pub fn refund(body: Refund) -> Result<Order<Signed>, Refusal> {
 pub fn recall(body: &Recall) -> Result<Order<Recalled>, Refusal> {
     let amount = Amount::new(body.amount_minor).map_err(Refusal::input)?;
     Ok(Order::new(ask::Recall { amount }, |answer, engine, shelf| {
-        let ids = answer.map_err(|error| Refusal::conflict(&error).because(code(&error)))?;
+        let ids = answer.map_err(|error| Refusal::conflict(error).because(code(&error)))?;
         let entry = |id| shelf.item(&Key::entry(engine.own_author()?, id));
         let entries = ids.into_iter().filter_map(entry).map(|entry| HEXLOWER.encode(&entry));
         Ok(Recalled { entries: entries.collect() })
