@@ -33,8 +33,8 @@ pub(crate) mod noted;
 mod online;
 pub(crate) mod payments;
 mod promises;
-mod roles;
 pub(crate) mod sales;
+mod shops_and_wards;
 mod staff;
 pub(crate) mod statements;
 mod status;
@@ -84,7 +84,7 @@ pub(crate) static COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
         logins::commands(),
         payments::commands(),
         promises::commands(),
-        roles::commands(),
+        shops_and_wards::commands(),
         staff::commands(),
         status::commands(),
         transfers::commands(),
