@@ -7,8 +7,8 @@ import { answer } from "/page/online.js";
 
 /** Where the list is kept, and from when on the bank is asked for it the next time. */
 const [LISTED, SINCE] = ["listed", "listed-since"];
-/** How often the bank is asked: while somebody waits for a payment, and else; milliseconds. */
-const [ASK_OFTEN, ASK_EVERY] = [2000, 30_000];
+/** How often the bank is asked for new payments, while somebody waits for one and else; and for all the rest. Milliseconds. */
+const [ASK_OFTEN, ASK_EVERY, ASK_SELDOM] = [2000, 4000, 30_000];
 /** Payments in one answer. */
 const AT_ONCE = 200;
 /** So far back the list is read again when the page is opened, seconds: a payee may have refused what the bank had paid. */
@@ -54,14 +54,15 @@ function merge(before, told, from) {
   return [...told.filter((it) => it.state).map(withOrder), ...before.filter(stays)];
 }
 
-/** Whether the bank has answered since the page was opened. */
-let isRead = false;
+/** When the bank was last asked for what is older, too; 0 as long as it has not answered since the page was opened. */
+let readAt = 0;
 
 /** Asks for all that is new, however much that is. `here` are the ids of what the device has. */
-async function hear(here, isWaiting) {
+async function hear(here) {
   // What is not decided is asked for until it is, but not every moment.
-  const open = isWaiting ? [] : rows.filter((it) => it.state !== "settled").map((it) => it.time);
-  const from = Math.max(0, Math.min(since - (isRead ? 0 : AGAIN_S), ...open));
+  const isDue = Math.abs(Date.now() - readAt) >= ASK_SELDOM;
+  const open = rows.filter((it) => isDue && it.state !== "settled").map((it) => it.time);
+  const from = Math.max(0, Math.min(since - (readAt ? 0 : AGAIN_S), ...open));
   const told = [];
   for (let before; before !== null; ) {
     const about = `from=${from}&limit=${AT_ONCE}${before ? `&before=${before}` : ""}`;
@@ -69,7 +70,7 @@ async function hear(here, isWaiting) {
     told.push(...payments.map(asPayment(currency)));
     before = next;
   }
-  [since, isRead] = [Math.max(since, told[0]?.time ?? 0), true];
+  [since, readAt] = [Math.max(since, told[0]?.time ?? 0), isDue ? Date.now() : readAt];
   answer(told);
   return keep(merge(rows, told.filter((it) => !here.has(it.ref)), from));
 }
@@ -84,10 +85,10 @@ function shown(all, here) {
 }
 
 /** Asks now, and again a while after each answer, as long as the page is seen. Without a network it is asked the next time. */
-function again(pause, question, heard) {
+function again(pause, question, heard, failed = () => {}) {
   let [timer, isWanted] = [0, true];
   const look = async () => {
-    if (!document.hidden) await question().then((said) => isWanted && heard(said), () => {});
+    if (!document.hidden) await question().then((said) => isWanted && heard(said), () => isWanted && failed());
     if (isWanted) timer = setTimeout(look, pause);
   };
   look();
@@ -107,13 +108,19 @@ export function useBank({ own, balance, payments = [] }, isWaiting) {
   const here = useMemo(() => new Set(payments.map((it) => it.id)), [payments]);
   // Before the digits were compared, the bank says nothing of the account.
   const isThere = Boolean(own?.online && !own.digits);
+  // A line that has died is noticed here first.
+  const [isSilent, setSilent] = useState(false);
   useEffect(() => {
-    if (isThere) return again(isWaiting ? ASK_OFTEN : ASK_EVERY, () => hear(here, isWaiting), (all) => setList({ all, isHeard: true }));
+    const heard = (all) => {
+      setList({ all, isHeard: true });
+      setSilent(false);
+    };
+    if (isThere) return again(isWaiting ? ASK_OFTEN : ASK_EVERY, () => hear(here), heard, () => setSilent(true));
   }, [isThere, isWaiting, here.size]);
   useEffect(() => {
-    if (isThere) return again(ASK_EVERY, () => ask("/v1/account", {}), setAccount);
+    if (isThere && !isSilent) return again(ASK_SELDOM, () => ask("/v1/account", {}), setAccount);
     setAccount(null);
-  }, [isThere, list.all, balance?.left_minor, balance?.promised_unsettled_minor, balance?.received_settled_minor]);
+  }, [isThere, isSilent, list.all, balance?.left_minor, balance?.promised_unsettled_minor, balance?.received_settled_minor]);
   const credits = useMemo(() => shown(list.all, here), [list.all, here]);
   const settle = (paid) => setList((before) => ({ ...before, all: keep([paid, ...rows.filter((it) => it.ref !== paid.ref)]) }));
   return { credits, isHeard: list.isHeard, account, settle };

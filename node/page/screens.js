@@ -96,7 +96,7 @@ export function Home({ typed, own, balance, account, payments, credits, go }) {
       <h1 class="sum ${text.length > 6 ? "long" : ""}" aria-live="polite">${typing(text, currency)}</h1>
       <input class="plain" aria-label=${say("what-for")} placeholder=${say("what-for")} maxlength="60" value=${memo} onInput=${(it) => setMemo(it.target.value)} />
       ${asked.current && html`<button class="or note ${open ? "" : "away"}" onClick=${() => go("Detail", { id: asked.current.id })}>${say("unanswered", { sum: money(asked.current.amount_minor, currency), name: called(asked.current) })}</button>`}
-      ${late.current && html`<button class="or note ${silent ? "" : "away"}" onClick=${() => go("Online", { payment: late.current })}>${say("no-answer-to", { sum: money(late.current.amount_minor, currency), name: called(late.current) })}</button>`}
+      ${late.current && html`<button class="or note ${silent ? "" : "away"}" onClick=${() => go("Online", { payment: late.current, begins: true })}>${say("no-answer-to", { sum: money(late.current.amount_minor, currency), name: called(late.current) })}</button>`}
       <${Problem} text=${problem || (urgent && say("urgent", { sum: money(urgent.amount_minor, currency), day: date(urgent.claim_until) }))} />
     </div>
     <div class="keys">${[..."123456789"].map((key) => html`<button onClick=${() => press(key)}>${key}</button>`)}
@@ -281,7 +281,7 @@ export function Confirm({ own, uri, asked, balance, payments, credits, go, look 
     const { amount_minor, currency, request } = silent.current;
     return html`<section class="screen"><${Bar} title=${say("pay")} />
       <div class="middle"><p class="name">${say("missed", { sum: money(amount_minor, currency), name: called(asked) })}</p><p class="soft">${say("no-answer-why")}</p></div>
-      <button class="do" onClick=${() => go("Online", { payment: silent.current })}>${say("ask-again")}</button>
+      <button class="do" onClick=${() => go("Online", { payment: silent.current, begins: true })}>${say("ask-again")}</button>
       ${(isPoster || request !== asked.request) && html`<button class="or" onClick=${() => setAnother(true)}>${say("another")}</button>`}
       <${Back} go=${go} text=${say("not-now")} /></section>`;
   }
@@ -325,6 +325,7 @@ export function Confirm({ own, uri, asked, balance, payments, credits, go, look 
   const many = minor > balance.left_minor ? "above-limit" : asked.amount_minor ? "too-much" : "too-much-at-once";
   let hint = wrong || (sum.trim() && minor === 0 && say("type-sum"));
   if (minor > most) hint = say(many, { sum: money(many === "above-limit" ? balance.left_minor : most, currency) });
+  if (own && !account && minor > balance.left_minor) hint = say("needs-network", { sum: money(balance.left_minor, currency) });
   if (most === 0) hint = say(own?.digits ? "digits-first" : own?.frozen || balance.barred ? "stopped-why" : "no-limit-why");
   const isAsking = isAbove && account === undefined;
   if (isAsking) hint = "";

@@ -120,6 +120,17 @@ fn what_is_above_the_limit_is_paid_from_the_account() {
     asha.press("Not now").unwrap();
     ravi.press("Cancel").unwrap();
 
+    // Without a network nobody reads of money that cannot be paid.
+    ask(&asha, "2000", "rice", &code);
+    ravi.sees("You have ₹5,000").unwrap();
+    road.close();
+    ravi.until(|| Ok(!ravi.text()?.contains("You have")), "the limit alone").unwrap();
+    scan(&ravi, &code);
+    ravi.sees("Without a network you can pay ₹1,000").unwrap();
+    ravi.press("Not now").unwrap();
+    road.reopen();
+    asha.press("Cancel").unwrap();
+
     ask(&ravi, "2000", "rice", &code);
     scan(&asha, &code);
     asha.sees("Your bank pays it").unwrap();
@@ -244,8 +255,10 @@ fn a_lost_answer_makes_nobody_pay_twice() {
     ask(&ravi, "1200", "rice", &code);
     scan(&asha, &code);
     asha.press("Pay ₹1,200 from your account").unwrap();
-    asha.sees("No answer yet").unwrap();
-    keep(&asha, "no-answer");
+    // The bank's list has a sale in a moment.
+    let is_over =
+        || Ok(["No answer yet", "●●●"].iter().any(|it| asha.text().unwrap().contains(it)));
+    asha.until(is_over, "a lost answer").unwrap();
     ravi.sees("from Asha").unwrap();
     ravi.press("Next customer").unwrap();
     ask_again(&asha);
@@ -259,6 +272,7 @@ fn a_lost_answer_makes_nobody_pay_twice() {
     asha.write("input[inputmode]", "1100").unwrap();
     asha.press("Pay ₹1,100 from your account").unwrap();
     asha.sees("No answer yet").unwrap();
+    keep(&asha, "no-answer");
     // The page is closed, and the same code scanned again.
     asha.run("location.reload()").unwrap();
     asha.sees("your bank has not answered yet").unwrap();
