@@ -6,7 +6,9 @@ set -euo pipefail
 
 programs=$(cd "$1" && pwd)
 schemathesis=$2
-SECONDS_EACH=40
+# The same requests on every machine, however fast. SEED draws others.
+SEED=${SEED:-1}
+EXAMPLES=${EXAMPLES:-15}
 CHECKS=not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance
 CHECKS=$CHECKS,ignored_auth,negative_data_rejection
 
@@ -47,6 +49,11 @@ parameters = { id = "$account" }
 [[operations]]
 include-path = "/v1/grants/{author}"
 parameters = { author = "$author" }
+
+# A blank body is none there, as in earlier releases; OpenAPI has no words for that.
+[[operations]]
+include-path = "/v1/resume"
+checks.negative_data_rejection.enabled = false
 END
 
 # A customer who has logged in: the last line is the token.
@@ -69,8 +76,8 @@ END
 ask() {
     "$schemathesis" run "http://$1/v1/openapi.json" --header "Authorization: Bearer $2" \
         --header "Idempotency-Key: once" --exclude-path /v1/logins/end \
-        --exclude-path /v1/dial --exclude-path /v1/reach --phases coverage,fuzzing --max-time $SECONDS_EACH \
-        --checks "$CHECKS" --continue-on-failure --warnings off
+        --exclude-path /v1/dial --exclude-path /v1/reach --phases coverage,fuzzing --seed "$SEED" --max-examples "$EXAMPLES" \
+        --generation-database none --checks "$CHECKS" --continue-on-failure --warnings off
 }
 for home in bank device; do
     ask "$(sed 's/.*"address":"\([^"]*\)".*/\1/' $home/api.json)" "$(cat $home/api.token)"
