@@ -107,6 +107,7 @@ fn two_people_pay_each_other_by_code() {
     for window in [&asha, &ravi] {
         window.sees("●●●").unwrap();
     }
+    asha.press("Done").unwrap();
     asha.press("All payments").unwrap();
     asha.sees("chai").unwrap();
     keep(&asha, "history");
@@ -114,12 +115,12 @@ fn two_people_pay_each_other_by_code() {
     asha.sees("No payment matches").unwrap();
     asha.press("Back").unwrap();
     ravi.press("Next customer").unwrap();
-    ravi.press("today").unwrap();
+    ravi.press("All payments").unwrap();
     ravi.write("input", "12.5").unwrap();
     ravi.sees("₹12.50 received").unwrap();
     keep(&ravi, "takings-dark");
     ravi.press("chai").unwrap();
-    ravi.press("Share a receipt").unwrap();
+    ravi.sees("Give it back").unwrap();
     keep(&ravi, "detail-dark");
     asha.press("until").unwrap();
     asha.write("input", "1500").unwrap();
