@@ -29,12 +29,15 @@ const STANDING: [u8; 4] = *b"many";
 /// The same for requests that one payer may pay in parts. It leaves 40 bits to tell a shop's sales apart; a payee of an earlier
 /// version whose random number begins so refuses the parts, and the money returns.
 const IN_PARTS: [u8; 3] = *b"prt";
+/// The same for a standing request.
+const STANDING_IN_PARTS: [u8; 5] = *b"many+";
 
 impl RequestId {
-    /// The number of a request that one payer may pay in parts, from a random one.
+    /// The number of a request whose payee takes a payment in parts, from a random or a standing one.
     #[must_use]
     pub fn in_parts(mut self) -> Self {
-        self.0[..IN_PARTS.len()].copy_from_slice(&IN_PARTS);
+        let mark: &[u8] = if self.is_standing() { &STANDING_IN_PARTS } else { &IN_PARTS };
+        self.0[..mark.len()].copy_from_slice(mark);
         self
     }
 
@@ -92,12 +95,10 @@ pub enum ParseRequestError {
 }
 
 impl PaymentRequest {
-    /// Whether its payee takes a payment in parts ([`crate::body::Part`]). A code on the wall without a sum takes whatever comes; a
-    /// session by Bluetooth carries one entry.
+    /// Whether its payee takes a payment in parts ([`crate::body::Part`]). A session by Bluetooth carries one entry.
     pub fn takes_parts(&self) -> bool {
-        let is_open = self.request.is_standing() && self.amount.is_none();
         let is_session = self.hints.iter().any(|hint| hint.starts_with("ble:"));
-        (is_open || self.request.0.starts_with(&IN_PARTS)) && !is_session
+        self.request == self.request.in_parts() && !is_session
     }
 
     /// The text for a QR code or link.

@@ -131,7 +131,7 @@ function Wallet() {
   // The first screen keeps what is typed; all others begin anew with each visit.
   const key = at.screen === "Home" ? language : `${language} ${at.visit}`;
   const all = { ...bank, ...known, ...news, ...at, list, isAway, go, look, later };
-  return html`<${Toast} arrived=${Screen !== Home && news.arrived} /><${Screen} key=${key} ...${all} />`;
+  return html`<${Toast} arrived=${Screen !== Home && !news.arrived?.stays && news.arrived} /><${Screen} key=${key} ...${all} />`;
 }
 
 await speak();

@@ -110,7 +110,7 @@ export function useArrived({ payments, credits, isHeard, account }, at, go) {
 }
 
 /** Above any other screen, and above a sum that is being typed. It is pressed through: whoever types goes on. */
-export const Toast = ({ arrived }) => html`<div role="status">${arrived && !arrived.stays && html`<p class="arrived"><${Icon} name="tick" /><span><b>${sumOf(arrived)}</b> ${who(arrived)}</span></p>`}</div>`;
+export const Toast = ({ arrived }) => html`<div role="status">${arrived && html`<p class="arrived"><${Icon} name="tick" /><span><b>${sumOf(arrived)}</b> ${who(arrived)}</span></p>`}</div>`;
 
 /** The money is there. It takes the place of the cover; the keypad stays. */
 export function Received({ arrived, list, name, go, children }) {

@@ -85,7 +85,8 @@ export function Collect({ payments, received, go, look, scanned, isPayer }) {
     const { payment: id, read, of } = await ask("/v1/codes", { text });
     const payment = id && (await ask(`/v1/payments/${id}`));
     // The other parts of a payment, and what explains it, are in the codes that follow.
-    if (!payment || (read < of && !sureness(payment).sure && !sureness(payment).ended)) {
+    const isAll = payment && payment.kind === "payment" && (sureness(payment).sure || (sureness(payment).ended && !payment.parts));
+    if (!payment || (read < of && !isAll)) {
       // A receipt says nothing new when it is read once more.
       if (read === of && last.text === text) return go("Detail", { payment: last.payment, isFresh: true });
       if (read === of) throw new Error(say("for-others"));

@@ -73,7 +73,7 @@ export function Handover({ id, state, text, children }) {
     <p class="lead">${text}</p><div class="links"><${Copy} text=${codes.join("\n")} label=${say("copy-text")} /></div>`;
 }
 
-/** Gives whatever is read to `read`, which says whether that was enough. With `start` the camera needs no tap. */
+/** Gives whatever is read to `read`, with all that came together and whether the camera saw it, which says whether that was enough. With `start` the camera needs no tap. */
 export function Scanner({ read, begin, scanned, start, links, children }) {
   const video = useRef(null);
   const [on, setOn] = useState(false);
@@ -87,11 +87,11 @@ export function Scanner({ read, begin, scanned, start, links, children }) {
   };
   // A camera sees the same code many times: what was read is read once, and nothing more when that was enough.
   const seen = useRef({ text: "", done: false });
-  const take = async (text, again = true, all = text) => {
-    if (seen.current.done || (!again && seen.current.text === text)) return;
+  const take = async (text, { isSeen, all = text } = {}) => {
+    if (seen.current.done || (isSeen && seen.current.text === text)) return;
     seen.current.text = text;
     try {
-      if (await read(text, all)) {
+      if (await read(text, all, isSeen)) {
         seen.current.done = true;
         stop();
       }
@@ -105,7 +105,7 @@ export function Scanner({ read, begin, scanned, start, links, children }) {
     setOn(true);
     try {
       const last = { at: Date.now() };
-      const ends = await lookThroughCamera(video.current, (text) => { last.at = Date.now(); take(text, false); });
+      const ends = await lookThroughCamera(video.current, (text) => { last.at = Date.now(); take(text, { isSeen: true }); });
       // Whoever has left while the camera began leaves it dark.
       if (seen.current.done) return ends();
       const timer = setInterval(() => setCamera(Date.now() - last.at > DARK ? say("brighter") : ""), 1000);
@@ -119,7 +119,7 @@ export function Scanner({ read, begin, scanned, start, links, children }) {
     seen.current.done = true;
     going.current?.();
   }, []);
-  const takeAll = async (texts) => { for (const text of texts) await take(text, true, texts.join("\n")); };
+  const takeAll = async (texts) => { for (const text of texts) await take(text, { all: texts.join("\n") }); };
   useEffect(() => { if (scanned) takeAll(scanned.split("\n")); }, [scanned]);
   useEffect(() => { if (start && !scanned && !table) scan(); }, []);
   useEffect(() => { looks(!scanned); return () => looks(false); }, []);

@@ -52,7 +52,7 @@ export function Detail({ payment: before, list, own, balance, isAway, isFresh, i
   const code = id && !ended && html`<button class="text" onClick=${() => setGiven(true)}>${say(direction === "out" ? "show-again" : "receipt-code")}</button>`;
   if (isFresh && sure && direction === "out" && kind === "payment") return html`<${Paid} payment=${payment} own=${own} balance=${balance} go=${go}>${code}</${Paid}>`;
   const canReturn = direction === "in" && kind === "payment" && sure && returned < minor && (id || payment.ref?.length === OF_COUNTER);
-  return html`<section class="screen"><${Bar} title=${time} />
+  return html`<section class="screen"><${Bar} title=${time}><button class="text" onClick=${() => go("History")}>${say("history")}</button></${Bar}>
     <${Slip} name=${say(direction === "in" ? "from" : "to", { name: called(payment) })} seal=${called(payment)}>
       <div role="status" class="lines">${(ended || disputed) && html`<${Yet}>${sureness(payment).marks} ${ended ? text : say("under-review")}</${Yet}>`}
         <${Sum} minor=${minor} currency=${currency} kind=${ended ? "gone" : ""} /><p>${kind === "refund" ? say("refund") : payment.memo}</p>
@@ -60,8 +60,7 @@ export function Detail({ payment: before, list, own, balance, isAway, isFresh, i
         ${(ended || (direction === "in" && !sure && !disputed)) && html`<p class="soft">${why(payment)}</p>`}
         ${returned > 0 && !ended && html`<p class="lead">${say("refund")}: ${money(returned, currency)}</p>`}</div>
       <${Problem} text=${problem} /></${Slip}>
-    <div class="links">${canReturn && html`<button class="text" onClick=${() => go("Refund", { payment })}>${say("give-back")}</button>`}${code}
-      <button class="text" onClick=${() => go("History")}>${say("history")}</button></div>
+    <div class="links">${canReturn && html`<button class="text" onClick=${() => go("Refund", { payment })}>${say("give-back")}</button>`}${code}</div>
     <${Dock}><${Small} icon="share" text=${say("receipt")} onClick=${() => share.receipt(payment, balance, own)} />
       <button key="done" class="do" onClick=${() => go("Home")}>${say("done")}</button></${Dock}></section>`;
 }

@@ -16,6 +16,11 @@ const random = (length) => crypto.getRandomValues(new Uint8Array(length));
 /** Without a sum it is about what can pay any: the bank's counter, and the lock itself. */
 export const isLocked = (minor = Infinity) => kept() !== null && minor > kept().above;
 
+// The bank's counter pays any sum: with a lock its login ends when somebody comes back to the wallet.
+const leaveCounter = () => isLocked() && localStorage.removeItem("counter.token");
+leaveCounter();
+addEventListener("pageshow", leaveCounter);
+
 /** Returns when the sum may be paid. */
 export async function unlock(minor) {
   if (!isLocked(minor)) return;
@@ -48,6 +53,7 @@ export function Lock({ balance, own, go }) {
     const anew = () => make(balance.name ?? own.bank);
     const id = await (kept() ? unlock().then(() => kept().id, anew) : anew());
     localStorage.setItem(KEPT, JSON.stringify({ above, id }));
+    leaveCounter();
   });
   const remove = change(() => unlock().then(() => localStorage.removeItem(KEPT)));
   return html`<section class="screen"><${Bar} title=${say("lock")} />

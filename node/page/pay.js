@@ -15,8 +15,9 @@ import { clock, money, readSum, say, sign } from "/page/words.js";
 
 /** Finds a payee's request. What was `scanned` has come as a link, or from a table. */
 export function Pay({ own, go, scanned }) {
-  const read = async (text, all) => {
-    if (isLogin(text) && (scanned || !own)) throw new Error(say("laptop-link"));
+  const read = async (text, all, isSeen) => {
+    // Whoever has sent a link, a text or a picture is not let in by it.
+    if (isLogin(text) && !(isSeen && own)) throw new Error(say("laptop-link"));
     if (isLogin(text)) go("Laptop", { code: text.trim() });
     else if (isPayment(text)) go("Collect", { scanned: all, isPayer: true });
     else go("Confirm", { uri: text, asked: await ask("/v1/requests/read", { uri: text }) });

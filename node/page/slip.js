@@ -22,7 +22,7 @@ export function Paid({ payment, own, balance, more, go, children }) {
   const [now, setNow] = useState(Date.now);
   useEffect(() => {
     announce();
-    const timer = setInterval(() => setNow(Date.now()), 250);
+    const timer = setInterval(() => setNow(Date.now()), 500);
     return () => clearInterval(timer);
   }, []);
   const { marks, text } = sureness(payment);
@@ -32,7 +32,7 @@ export function Paid({ payment, own, balance, more, go, children }) {
     <header class="bar"><h1 class="clock">${seconds(now / 1000)}</h1><span class="small">${ago(since)}</span></header>
     <div class="middle"><${Seal} kind="live ${payment.state === "settled" ? "solid" : ""}"><${Icon} name="tick" /></${Seal}>
       <div role="status"><${Sum} minor=${payment.amount_minor} currency=${payment.currency} />
-        <p class="name">${say("to", { name: called(payment) })}</p><p>${text} ${more ?? (payment.state !== "settled" && say("can-go"))}</p></div>
+        <p class="name">${say("to", { name: called(payment) })}</p><p><b>${text}</b> ${more ?? say("can-go")}</p></div>
       <${Problem} text=${problem} /></div>
     <div class="journey"><p aria-hidden="true">${[...marks].map((mark) => html`<i>${mark}</i>`)}</p>
       <p aria-hidden="true">${["step-phone", "step-way", "step-bank"].map((step) => html`<span>${say(step)}</span>`)}</p></div>

@@ -11,7 +11,11 @@ use hundi_ledger::replica::Shelf;
 pub(crate) fn whole(engine: &Engine, shelf: &dyn Shelf, entry: PaymentView) -> PaymentView {
     let mut parts: Vec<_> = entry.parts.iter().filter_map(|id| engine.payment(id, shelf)).collect();
     let Some(id) = parts.first().map(|first| first.id) else { return entry };
-    let stands = parts.iter().any(|part| progress(part).is_some());
+    // A payee who has refused one refuses the rest, whatever the bank says of that meanwhile.
+    let said = |is: fn(PayeeVerdict) -> bool| parts.iter().any(|it| it.verdict.is_some_and(is));
+    let is_refused =
+        said(|it| it != PayeeVerdict::Accepted) && !said(|it| it == PayeeVerdict::Accepted);
+    let stands = !is_refused && parts.iter().any(|part| progress(part).is_some());
     parts.retain(|part| !stands || progress(part).is_some());
     let add = |sum: Amount, more: Amount| sum.add(more).unwrap_or(Amount::MAX);
     let sum = parts.iter().map(|part| part.sum).fold(Amount::ZERO, add);

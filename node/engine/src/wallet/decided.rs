@@ -61,7 +61,7 @@ impl Wallet {
             && !request.standing
             && request.answered.is_none()
             // Codes are not signed: whoever writes another sum into one has not paid the sale.
-            && request.amount.is_none_or(|asked| asked <= settled)
+            && request.amount.or(sale.map(|sale| sale.whole)).is_none_or(|asked| asked <= settled)
         {
             request.answered = Some(record.id);
             step.put_state(request.state_key(), request);

@@ -95,17 +95,24 @@ impl Wallet {
         let judged = |part: &&Record| Some((part.id, self.judgement(step, replica, &part.id)?));
         let judged: Vec<(Hash, Judgement)> = parts.iter().filter_map(judged).collect();
         let is_nothing = |part: &&Record| {
-            matches!(part.state, PaymentState::Refused | PaymentState::Rejected)
-                || part.is_refused()
+            matches!(
+                part.state,
+                PaymentState::Refused | PaymentState::Rejected | PaymentState::Lapsed
+            ) || part.is_refused()
         };
         // What comes after the request's end is left to the bank, as a whole payment is.
         let ends = self.requests.get(&sale.request).map_or(u32::MAX, |request| request.expires);
         let was_left = step.now() > ends && parts.iter().any(|part| part.first_at <= ends);
         let (mut refusal, mut waits) = (None, None);
-        for (_, judgement) in &judged {
+        let is_settled = |id| {
+            let waiting = self.waiting.get(id);
+            waiting.and_then(|it| self.decided(replica, step, &it.entry)) == Some(Outcome::Settled)
+        };
+        for (id, judgement) in &judged {
             match judgement {
                 Judgement::Refuse(verdict) => refusal = refusal.or(Some(*verdict)),
-                Judgement::NotNow(NotNow::Decided) | Judgement::Accept { .. } => {}
+                Judgement::NotNow(_) if is_settled(id) => {}
+                Judgement::Accept { .. } => {}
                 Judgement::NotNow(reason) => waits = waits.or(Some(*reason)),
             }
         }
@@ -114,6 +121,7 @@ impl Wallet {
             refusal = refusal.or(was_left.then_some(PayeeVerdict::RefusedMismatch));
         }
         let spoilt = parts.iter().any(is_nothing).then_some(PayeeVerdict::RefusedMismatch);
+        // Where the bank has decided all that is here, the payee was away: it keeps what is settled.
         if let Some(verdict) = refusal.or(spoilt).filter(|_| !judged.is_empty()) {
             return self.refuse_sale(step, replica, sale, verdict);
         }

@@ -8,6 +8,7 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::body::{Part, Plaintext};
 use hundi_ledger::id::{AuthorId, Hash, RequestId};
 use hundi_ledger::limits::PAYMENT_PARTS_MAX;
+use hundi_ledger::log::Log;
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::entry::Kind;
 use hundi_ledger::record::grant::Grant;
@@ -54,14 +55,33 @@ impl Wallet {
             let grants = payer::grants_in_use(replica, shelf, &log, now).into_iter();
             let next = grants.map(|grant| (grant, most(grant))).find(|(_, part)| !part.is_zero());
             let Some((grant, part)) = next else { break };
-            let Ok(header) = log.draft(Kind::PAYMENT, grant.serial, part, now) else { break };
-            if !log.append(Claim::of(&header, header.id(&self.network))) {
+            if !self.as_if_signed(&mut log, grant, part) {
                 break;
             }
             rest = rest.sub(part).unwrap_or_default();
             parts.push(((***grant).clone(), part));
         }
         parts
+    }
+
+    /// Fails unless these sums can be promised one after another.
+    pub(super) fn can_promise(
+        &self,
+        step: &Step<'_>,
+        replica: &Replica,
+        mut sums: impl Iterator<Item = Amount>,
+    ) -> Result<(), SpendError> {
+        let mut log = self.log.clone();
+        sums.try_for_each(|sum| {
+            let grant = payer::grant_for(replica, step, &log, sum, step.now())?;
+            self.as_if_signed(&mut log, grant, sum).then_some(()).ok_or(SpendError::NoGrant)
+        })
+    }
+
+    /// Has a copy of the log go on as it would after such a promise; false if it cannot.
+    fn as_if_signed(&self, log: &mut Log, grant: &Grant, sum: Amount) -> bool {
+        let header = log.draft(Kind::PAYMENT, grant.serial, sum, 0);
+        header.is_ok_and(|header| log.append(Claim::of(&header, header.id(&self.network))))
     }
 
     /// The sale of which an entry that has arrived is a part. One that would make it more than it says, or pays another sum than was

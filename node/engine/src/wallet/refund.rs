@@ -55,15 +55,15 @@ impl Wallet {
         if !is_sum {
             return Err(RefundError::Sum { left });
         }
-        // Where the limit does not reach for a later one, the payment says how much was returned.
-        let mut made = Err(RefundError::Sum { left });
-        for (part, share) in shares {
-            match self.give_back(step, replica, &part, party, share, &memo) {
-                Ok(id) => made = made.or(Ok(id)),
-                Err(error) => return made.or(Err(error)),
-            }
+        if party.author.bank != self.keys.author.bank && shares.len() > 1 {
+            let shares = shares.iter().map(|(_, share)| *share);
+            self.can_promise(step, replica, shares).map_err(RefundError::OtherBank)?;
         }
-        made
+        let mut made = Vec::new();
+        for (part, share) in shares {
+            made.push(self.give_back(step, replica, &part, party, share, &memo)?);
+        }
+        made.first().copied().ok_or(RefundError::Sum { left })
     }
 
     /// Signs what returns so much of one entry.

@@ -51,7 +51,7 @@ impl Wallet {
             return Err(RequestError::TooMany);
         }
         let id = RequestId(core::array::from_fn(|at| random[at]));
-        let id = if standing { id.standing() } else { id.in_parts() };
+        let id = if standing { id.standing() } else { id }.in_parts();
         let open = OpenRequest {
             id,
             currency: granted,

@@ -6,7 +6,7 @@ use crate::world::{Over, World, pay_with};
 use hundi_engine::ask::{self, Ask};
 use hundi_engine::output::PayError;
 use hundi_engine::{Command, Input};
-use hundi_ledger::codec::List;
+use hundi_ledger::codec::{List, Text};
 use hundi_ledger::id::{Hash, RequestId, Serial};
 use hundi_ledger::record::checkpoint::{Live, Outcome};
 use hundi_ledger::record::receipt::PayeeVerdict;
@@ -139,6 +139,18 @@ fn taken_back_between() {
 }
 
 #[test]
+fn one_settled_part_does_not_pay_a_sale_of_any_sum() {
+    let mut world = village();
+    let request = world.try_request(1, None, false).unwrap();
+    let id =
+        ask::Pay::read(world.command(0, pay_with(&request, Some(800), false))).unwrap().unwrap();
+    let parts: [Hash; 2] = world.view(0, &id).parts.try_into().unwrap();
+    settle(&mut world, parts, &parts[..1]);
+    assert_eq!(withdraw(&mut world, &request), None);
+    assert!(are_refused(&world, &parts[..1]));
+}
+
+#[test]
 fn expired_with_a_part_missing() {
     let (mut world, _, parts) = sale();
     bring(&mut world, &parts[0]);
@@ -187,8 +199,10 @@ fn parts_of_another_sum_than_was_asked_are_refused_at_once() {
 #[test]
 fn a_payee_of_an_earlier_version_gets_no_parts() {
     let mut world = village();
-    let request = PaymentRequest { request: RequestId([7; 8]), ..world.request(1, 800) };
-    assert_eq!(world.try_pay(0, &request), Err(PayError::Limit { left: amount(500) }));
+    for request in [RequestId([7; 8]), RequestId([7; 8]).standing()] {
+        let request = PaymentRequest { request, ..world.request(1, 800) };
+        assert_eq!(world.try_pay(0, &request), Err(PayError::Limit { left: amount(500) }));
+    }
 }
 
 #[test]
@@ -222,7 +236,7 @@ fn refund_of_parts() {
     let (mut world, _, [id, _]) = sale();
     world.meet(0, 1, 60);
     let refund = |world: &mut World, sum: Option<u64>, returned| {
-        let (sum, returned, memo) = (sum.map(amount), amount(returned), Default::default());
+        let (sum, returned, memo) = (sum.map(amount), amount(returned), Text::default());
         let answer = world.command(1, ask::Refund { payment: id, sum, returned, memo }.into());
         world.meet(0, 1, 60);
         ask::Refund::read(answer).unwrap()

@@ -144,3 +144,33 @@ async fn customers_do_not_read_who_is_behind_a_device_without_a_name() {
     asked.await;
     gateway.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_staff_hears_of_money_that_comes_to_a_closed_account() {
+    let dir = tempfile::tempdir().unwrap();
+    let (gateway, _people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
+    let asked = gateway.with(move |bank| {
+        let (mut mala, _) = open(bank, "Mala", 11, 5_000, 4_000);
+        let (zoya, account) = open(bank, "Zoya", 12, 100, 0);
+        let late = mala.pay(&zoya, 1_250);
+        bank.ok(
+            "/v1/operations",
+            &json!({ "kind": "withdraw", "account": account, "amount_minor": 100 }),
+        );
+        bank.ok(&format!("/v1/accounts/{account}/close"), &json!({}));
+        let holding = || bank.read("/v1/closed-accounts")["accounts"].clone();
+        assert_eq!(holding(), json!([]));
+        bank.submit(&[late.item]);
+        assert_eq!(
+            [&holding()[0]["account"], &holding()[0]["balance_minor"]],
+            [&json!(account), &json!(1_250)]
+        );
+        bank.ok(
+            "/v1/operations",
+            &json!({ "kind": "withdraw", "account": account, "amount_minor": 1_250 }),
+        );
+        assert_eq!(holding(), json!([]));
+    });
+    asked.await;
+    gateway.stop().await;
+}

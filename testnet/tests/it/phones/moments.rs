@@ -4,6 +4,7 @@ use super::{ask, copied, keep, keeps_page, paste, pay};
 use crate::accessible::Judge;
 use crate::clerks::follow;
 use hundi_testnet::browser::{Driver, Window};
+use hundi_testnet::camera::film;
 use hundi_testnet::counter::{Counter, PHONE};
 use serde_json::{Value, json};
 
@@ -139,8 +140,14 @@ fn the_lock_asks_above_its_sum_also_without_a_network_and_before_a_laptop_is_let
     // Browsers keep passkeys for names alone.
     let address = format!("http://localhost:{}", bank.people().unwrap().port());
     bank.set(&format!("people_url = {address:?}")).unwrap();
-    let [ravi, asha] =
-        ["Ravi's Tea", "Asha"].map(|name| bank.welcome(&driver, name, false).unwrap());
+    let seen = bank.dir().join("seen.y4m");
+    film(&seen, &[]).unwrap();
+    let [ravi, asha] = ["Ravi's Tea", "Asha"].map(|name| {
+        let phone = driver.open_with(PHONE, false, Some(&seen)).unwrap();
+        bank.invite(&phone, name).unwrap();
+        bank.join(&phone, |_| ()).unwrap();
+        phone
+    });
     asha.own_passkeys().unwrap();
     asha.press("until").unwrap();
     asha.press("Lock").unwrap();
@@ -159,8 +166,21 @@ fn the_lock_asks_above_its_sum_also_without_a_network_and_before_a_laptop_is_let
     follow(&laptop, "Log in with your wallet");
     let code = bank.dir().join("code.png");
     laptop.picture(Some(".login-code"), &code).unwrap();
+    // A picture may have been sent by anybody.
+    asha.press("Pay somebody").unwrap();
+    asha.write("input[type=file]", code.to_str().unwrap()).unwrap();
+    asha.sees("Only scan it from your own computer").unwrap();
+    asha.press("Back").unwrap();
+    let read = "const [picture] = document.getElementsByClassName('login-code');
+        const canvas = new OffscreenCanvas(400, 400).getContext('2d'), scale = 400 / picture.viewBox.baseVal.width;
+        Object.assign(canvas, { fillStyle: 'white' }).fillRect(0, 0, 400, 400);
+        canvas.scale(scale, scale);
+        Object.assign(canvas, { fillStyle: 'black' }).fill(new Path2D(picture.firstChild.getAttribute('d')));
+        return import('/page/vendor/qr-decode.js').then((it) => it.default(canvas.getImageData(0, 0, 400, 400)))";
+    film(&seen, &[laptop.run(read).unwrap().as_str().unwrap()]).unwrap();
     finger(false);
-    pay(&asha, &code, "It is mine");
+    asha.press("Pay somebody").unwrap();
+    asha.press("It is mine").unwrap();
     asha.sees("The lock did not open").unwrap();
     keep(&asha, "laptop");
     if hundi_testnet::town::paths::tools().unwrap().join("axe-core").is_dir() {
@@ -174,9 +194,20 @@ fn the_lock_asks_above_its_sum_also_without_a_network_and_before_a_laptop_is_let
     laptop.sees("You can pay online").unwrap();
     laptop.sees("Asha").unwrap();
     // Nobody else takes it over.
-    pay(&ravi, &code, "It is mine");
+    ravi.press("Pay somebody").unwrap();
+    ravi.press("It is mine").unwrap();
     ravi.sees("This code was used").unwrap();
     ravi.press("No").unwrap();
+    film(&seen, &[]).unwrap();
+
+    // The counter is behind the lock each time.
+    for button in ["until", "Your account", "Open it at your bank"] {
+        asha.press(button).unwrap();
+    }
+    asha.sees("You can pay online").unwrap();
+    asha.run("document.querySelector('a.back').click()").unwrap();
+    asha.sees("₹1,000 until").unwrap();
+    assert_eq!(asha.run("return localStorage.getItem('counter.token')").unwrap(), Value::Null);
 
     bank.close().unwrap();
     finger(false);
@@ -207,7 +238,7 @@ fn no_code_logs_in_by_a_token_of_another_kind() {
         );
         assert_eq!(asha.run(&script).unwrap(), status, "{token}");
     }
-    // Nor does a link that somebody has sent.
+    // A link that somebody has sent logs nobody in.
     let page = asha.run("return location.origin").unwrap();
     asha.go(&format!("{}/#HUNDI-LOGIN:00", page.as_str().unwrap())).unwrap();
     asha.sees("Only scan it from your own computer").unwrap();
