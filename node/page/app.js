@@ -67,7 +67,7 @@ function Wallet() {
     scrollTo(0, 0);
   }, []);
   const news = useArrived({ ...bank, payments: known?.payments }, at, go);
-  const isAway = useAway(Boolean(known?.own) && (!known.own.online || bank.isSilent));
+  const isAway = useAway(Boolean(known?.own) && !known.own.frozen && (!known.own.online || bank.isSilent));
   /** All payments, whichever way they went, the newest first. */
   const list = useMemo(() => [...(known?.payments ?? []).filter(isPayment), ...bank.credits].sort((one, other) => other.time - one.time), [known?.payments, bank.credits]);
   const look = useCallback(async () => {

@@ -33,7 +33,7 @@ export function Paid({ payment, own, balance, more, go, children }) {
     <div class="middle"><${Seal} kind="live ${payment.state === "settled" ? "solid" : ""}"><${Icon} name="tick" /></${Seal}>
       <div role="status"><${Sum} minor=${payment.amount_minor} currency=${payment.currency} />
         <p class="name">${say("to", { name: called(payment) })}</p><p><b>${text}</b> ${more ?? say("can-go")}</p></div>
-      <${Problem} text=${problem} /></div>
+      <${Problem} text=${problem || ((own?.frozen || balance.barred) && say("stopped"))} /></div>
     <div class="journey"><p aria-hidden="true">${[...marks].map((mark) => html`<i>${mark}</i>`)}</p>
       <p aria-hidden="true">${["step-phone", "step-way", "step-bank"].map((step) => html`<span>${say(step)}</span>`)}</p></div>
     <div class="links">${children}</div>

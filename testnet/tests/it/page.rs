@@ -261,9 +261,6 @@ async fn a_stranger_pays_at_the_table_with_the_bank_unplugged_and_then_cheats() 
         ask(ravi, &["1", "0"]);
         scan(saraswati, "Scan Ravi's Tea");
         window.sees("Ravi's Tea").unwrap();
-        at(None);
-        keep(&window, "table");
-        at(saraswati);
         tap_here("Pay ₹10");
         at(ravi);
         window.sees("from Saraswati").unwrap();
@@ -271,6 +268,15 @@ async fn a_stranger_pays_at_the_table_with_the_bank_unplugged_and_then_cheats() 
         let marks = ["●○○", "●●○"];
         let is_received = || window.text().map(|text| marks.iter().any(|it| text.contains(it)));
         window.until(is_received, "a payment that the bank has not heard of").unwrap();
+        at(saraswati);
+        window.sees("You can go").unwrap();
+        at(None);
+        let ticked = |steps: u64| {
+            let count = "return document.querySelectorAll('li.done').length";
+            window.until(|| Ok(window.run(count)? == steps), "steps that are ticked").unwrap();
+        };
+        ticked(3);
+        keep(&window, "table");
         flip("bank");
         at(ravi);
         window.sees("●●●").unwrap();
@@ -300,6 +306,7 @@ async fn a_stranger_pays_at_the_table_with_the_bank_unplugged_and_then_cheats() 
         keep(&window, "table-cheat");
         flip("road");
         window.sees("Saraswati promised the same money twice").unwrap();
+        ticked(8);
         keep(&window, "table-caught");
         fits(&window, small);
         drop(window);

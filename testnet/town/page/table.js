@@ -134,6 +134,7 @@ async function look() {
   const row = (it) => element("tr", {}, ...[it.name, rupees(it.balance_minor + it.reserved_minor)].map((text) => element("td", { textContent: text })));
   byId("accounts").replaceChildren(...state.accounts.map(row));
   byId("settled").textContent = `Payments settled: ${state.settled}`;
+  for (const { glass, name } of frames.values()) glass.parentNode.classList.toggle("caught", state.cases.some((cheat) => name.endsWith(cheat)));
   const cheats = [...new Set(state.cases)].join(" and ");
   if (cheats) Object.assign(byId("cases"), { className: "caught", textContent: `${cheats} promised the same money twice.` });
 }
