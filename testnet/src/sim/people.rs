@@ -152,6 +152,7 @@ impl World {
             (Wish::Pay { payee, .. }, Answer::Pay(Ok(id))) => self.told_paid(node, payee, id),
             (Wish::Tell(sent), Answer::Tell(Some(times))) => self.has_told(times, sent),
             (Wish::Pay { .. }, Answer::Pay(Err(_))) => self.counters.held_back += 1,
+            (_, Answer::Recall(Ok(_))) => self.counters.recalls += 1,
             _ => {}
         }
     }

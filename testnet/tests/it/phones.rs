@@ -95,6 +95,7 @@ fn two_pages_join_and_pay_with_and_without_their_bank() {
     ravi.sees("from Asha").unwrap();
     keep(&ravi, "received");
     asha.sees("●●●").unwrap();
+    keep(&asha, "paid");
     ravi.press("Next customer").unwrap();
     asha.press("Done").unwrap();
 

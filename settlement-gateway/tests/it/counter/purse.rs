@@ -2,7 +2,7 @@
 
 use super::{PASSWORD, customer};
 use crate::client::Api;
-use crate::gateway::{Running, audited, balance, init, open};
+use crate::gateway::{Running, audited, balance, device, init, open};
 use data_encoding::HEXLOWER;
 use hundi_people::{Made, Payee, Person};
 use serde_json::{Value, json};
@@ -151,12 +151,13 @@ async fn the_staff_hears_of_money_that_comes_to_a_closed_account() {
     let (gateway, _people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
         let (mut mala, _) = open(bank, "Mala", 11, 5_000, 4_000);
-        let (zoya, account) = open(bank, "Zoya", 12, 100, 0);
+        let opened = bank.ok("/v1/accounts", &json!({ "name": "Zoya", "currency": "INR" }));
+        let (zoya, account) = (device(bank, 12), opened["account"].as_str().unwrap());
+        let (author, sealing) = (zoya.author.to_string(), zoya.sealing.public().to_string());
+        let enrolment =
+            json!({ "account": account, "author": author, "sealing_key": sealing, "limit_minor": 0 });
+        bank.ok("/v1/grants", &enrolment);
         let late = mala.pay(&zoya, 1_250);
-        bank.ok(
-            "/v1/operations",
-            &json!({ "kind": "withdraw", "account": account, "amount_minor": 100 }),
-        );
         bank.ok(&format!("/v1/accounts/{account}/close"), &json!({}));
         let holding = || bank.read("/v1/closed-accounts")["accounts"].clone();
         assert_eq!(holding(), json!([]));
