@@ -9,6 +9,8 @@ import { clock, money, say } from "/page/words.js";
 
 /** How long it is shown: the last one, and one that others wait behind; milliseconds. */
 const [SHOWN, SHOWN_BEFORE] = [10_000, 3000];
+/** Nobody has read what was shown for less, milliseconds. */
+const GLANCE = 1000;
 /** More at once than these are told as one sum. */
 const APART_MAX = 3;
 const TOLD = "told";
@@ -60,6 +62,10 @@ export function useArrived({ payments, credits, isHeard, account }, at, go) {
   const [lines, setLines] = useState([]);
   const waiting = useRef([]);
   const change = (next) => setLines((waiting.current = next(waiting.current)));
+  const shown = useRef({});
+  if (shown.current.line !== lines[0]) shown.current = { line: lines[0], since: performance.now() };
+  // What was told never comes back: it would pass for the next customer's money.
+  const isOver = (line) => line.stays || (line === shown.current.line && performance.now() - shown.current.since > GLANCE);
   const tell = (come) => {
     if (come.length === 0) return;
     const fresh = come.length > APART_MAX ? [together(come)] : come;
@@ -70,7 +76,7 @@ export function useArrived({ payments, credits, isHeard, account }, at, go) {
     const others = waiting.current.filter((it) => idOf(it) !== idOf(payment));
     if (others.length === waiting.current.length && sureness(payment).sure) announce(spoken(sumOf(payment), payment.name));
     if (openSale() && pays(payment, openSale().request)) end();
-    change(() => [{ ...payment, stays: true }, ...others.filter((it) => !it.stays)]);
+    change(() => [{ ...payment, stays: true }, ...others.filter((it) => !isOver(it))]);
     go("Home", { keypad: true });
   };
   useEffect(() => {
@@ -105,7 +111,7 @@ export function useArrived({ payments, credits, isHeard, account }, at, go) {
     return () => clearTimeout(timer);
   }, [lines[0], Boolean(lines[1])]);
   // Who has gone on does not find it again.
-  useEffect(() => { if (at.screen !== "Home" && waiting.current[0]?.stays) seen(); }, [at.visit]);
+  useEffect(() => { if (at.screen !== "Home") change((all) => all.filter((it) => !isOver(it))); }, [at.visit]);
   return { arrived: lines[0], received, seen };
 }
 

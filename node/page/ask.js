@@ -7,7 +7,7 @@ import { ask, shows } from "/page/device.js";
 import { TAGS, fill } from "/page/languages.js";
 import { Back, Bar, Dock, Icon, Sum } from "/page/parts.js";
 import { bankNow, called, sureness } from "/page/payment.js";
-import { begin, end, openSale, pays, takeBack } from "/page/sale.js";
+import { begin, cancelled, end, noteCancelled, openSale, pays, takeBack } from "/page/sale.js";
 import { clock, date, say } from "/page/words.js";
 
 /** For how long a code on the wall can be paid, seconds. */
@@ -34,7 +34,11 @@ export function Ask({ own: phone, request, memo, payments, isAway, received, go 
     received(paid);
   }, [paid?.id]);
   useEffect(() => { shows(request.uri); return () => shows(null); }, [request.uri]);
-  const instead = (next) => async () => { if (!(await takeBack({ request }))) await next(); };
+  const instead = (next) => async () => {
+    if (await takeBack({ request })) return;
+    await next();
+    noteCancelled([...cancelled(), request.request]);
+  };
   const cancel = html`<button class="or" onClick=${instead(() => go("Home"))}>${say("take-back")}</button>`;
   const title = own.payee ? called(own) : say("get-paid");
   if (request.expires < bankNow(phone)) {

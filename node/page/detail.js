@@ -47,7 +47,8 @@ export function Detail({ payment: before, list, own, balance, isAway, isFresh, i
     return html`<section class="screen"><${Bar} title=${parties} />
       <div class="middle" role="status">${again && html`<p class="note problem">${say("had-before", { time: clock(payment.time) })}</p>`}
         <${Handover} id=${id} state=${payment.state} text=${say(how)}>${stands}${ended && html`<p class="small">${why(payment)}</p>`}</${Handover}></div>
-      <${Dock}><button key="done" class=${waits ? "or" : "do"} onClick=${done}>${say("done")}</button></${Dock}></section>`;
+      <${Dock}><button key="done" class=${waits ? "or" : "do"} onClick=${done}>${say("done")}</button>
+        ${waits && html`<button class="do" onClick=${() => go("Collect", { isPayer: true })}><${Icon} name="scan" />${say("scan-answer")}</button>`}</${Dock}></section>`;
   }
   const code = id && !ended && html`<button class="text" onClick=${() => setGiven(true)}>${say(direction === "out" ? "show-again" : "receipt-code")}</button>`;
   if (isFresh && sure && direction === "out" && kind === "payment") return html`<${Paid} payment=${payment} own=${own} balance=${balance} go=${go}>${code}</${Paid}>`;
@@ -66,7 +67,7 @@ export function Detail({ payment: before, list, own, balance, isAway, isFresh, i
 }
 
 /** Gives back all of a payment, or a part. What was returned before is that of the moment when it was opened: two taps return once. */
-export function Refund({ payment, settle, look, go }) {
+export function Refund({ payment, account, settle, look, go }) {
   const { id, ref, currency, returned_minor: before } = payment;
   const left = payment.amount_minor - before;
   const [text, setText] = useState((left / 10 ** decimals(currency)).toFixed(left % 10 ** decimals(currency) ? decimals(currency) : 0));
@@ -78,6 +79,7 @@ export function Refund({ payment, settle, look, go }) {
   } catch (refused) {
     wrong = refused.message;
   }
+  if (!id && !account && !isBusy && !problem) wrong = say("refund-away");
   const byPhone = async () => {
     const made = await ask("/v1/refunds", { payment: id, amount_minor: minor, returned_minor: before });
     const refund = await ask(`/v1/payments/${made.id}`);

@@ -66,7 +66,7 @@ export function Home(all) {
   const sells = useMemo(() => isShop(list), [visit]);
   const types = sells || keypad;
   const press = (key) => {
-    if (arrived?.stays) seen();
+    if (arrived && !text) seen();
     if (!types) go("Home", { keypad: true });
     setProblem("");
     setText((before) => typed(before, key, currency));

@@ -128,7 +128,7 @@ export function Confirm({ own, uri, asked, balance, payments, credits, account: 
   if (canOnline && !wrong) hint = !isOnline && hint && say("above-account", { sum: money(spendable(account, balance), currency) });
   // Nothing is known before the sum is: the account may pay it.
   if (minor === 0 && !sum.trim() && known && !own.frozen) hint = "";
-  if (isOver) hint = say("over", { time: clock(asked.expires) });
+  if (isOver) hint = `${say("over", { time: clock(asked.expires) })} ${own?.online ? "" : say("over-clock")}`;
   if (asked.is_own) hint = say("refused-own");
   if (paid) hint = say("paid-before");
   // The newer part of the limit ends the older one, until the bank gives the next.

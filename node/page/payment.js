@@ -50,7 +50,7 @@ export function sureness(payment) {
   if (state === "contested" || unsure) return { marks: "!", disputed: true, text: say("contested") };
   if (state === "received") {
     const marks = by ? "●●○" : "●○○";
-    return { marks, sure: true, text: say(by ? "carried" : `received-${side}`, { name: called(payment), day: date(payment.claim_until) }) };
+    return { marks, sure: true, text: say(by ? "carried" : side === "in" && payment.kind === "refund" ? "received-back" : `received-${side}`, { name: called(payment), day: date(payment.claim_until) }) };
   }
   if (state === "signed" || state === "delivered") return { marks: "◔", text: say(`waits-${side}`) };
   return { marks: "✕", text: say("nothing"), ended: true };

@@ -5,6 +5,7 @@ import { Problem } from "/page/codes.js";
 import { atCounter, unanswered } from "/page/online.js";
 import { Seal } from "/page/parts.js";
 import { called, isUrgent, sureness, waitsForPayee } from "/page/payment.js";
+import { cancelled, noteCancelled } from "/page/sale.js";
 import { date, money, say } from "/page/words.js";
 
 const Card = ({ name, mark, text, children }) =>
@@ -20,13 +21,20 @@ function Asks({ request, answered, go }) {
 }
 
 /** All of them, the most pressing first. */
-export function cards({ payments, requests, answered, go }) {
+export function cards({ payments, credits, requests, answered, go }) {
   const about = (payment) => ({ sum: money(payment.amount_minor, payment.currency), name: called(payment), day: payment.claim_until && date(payment.claim_until) });
-  const card = (text, button, open, mark) => (payment) => html`<${Card} key=${payment.id ?? payment.key} name=${called(payment)} mark=${mark} text=${say(text, about(payment))}>
+  const card = (text, button, open, mark) => (payment) => html`<${Card} key=${payment.id ?? payment.key ?? payment.ref} name=${called(payment)} mark=${mark} text=${say(text, about(payment))}>
     <button class="or" onClick=${() => open(payment)}>${say(button)}</button></${Card}>`;
   const detail = (payment) => go("Detail", { payment, isFresh: true });
   const [silent, urgent] = [unanswered(), payments.findLast(isUrgent)];
+  const unwanted = new Set(cancelled());
+  const isUnwanted = (it) => it.direction === "in" && !it.counterparty && unwanted.has(it.request) && it.returned_minor === 0;
+  const decide = (payment) => {
+    noteCancelled(cancelled().filter((it) => it !== payment.request));
+    detail(payment);
+  };
   return [
+    ...credits.filter(isUnwanted).map(card("was-cancelled", "look", decide, "!")),
     ...silent.map(card("no-answer-to", "ask-again", (payment) => go("Online", { payment }))),
     ...payments.filter(waitsForPayee).slice(0, 2).map(card("unanswered", "show-short", detail)),
     ...(urgent ? [urgent] : []).map(card("urgent", "look", detail, "!")),

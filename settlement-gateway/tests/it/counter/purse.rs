@@ -175,3 +175,35 @@ async fn the_staff_hears_of_money_that_comes_to_a_closed_account() {
     asked.await;
     gateway.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_login_begins_when_a_wallet_has_scanned_its_code_and_ends_with_the_phone() {
+    let dir = tempfile::tempdir().unwrap();
+    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
+    let asked = gateway.with(move |bank| {
+        let (device, asha, _) = with_50(bank, &people, 11);
+        let made = people.ok("/v1/logins/code", &json!({}));
+        let laptop = people.with_token(made["token"].as_str().unwrap());
+        assert_eq!(laptop.get("/v1/me").0, 401);
+        let at = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
+        let scan = |about: &str| {
+            let signature = device.inquire(people.base(), about, at).to_string();
+            let author = device.author.to_string();
+            let question =
+                json!({ "author": author, "at": at, "about": about, "signature": signature });
+            people.post("/v1/account/login", &question).0
+        };
+        let code = made["code"].as_str().unwrap();
+        assert_eq!([&code[..40], code, code].map(scan), [400, 200, 200]);
+        assert_eq!(laptop.read("/v1/me")["name"], "Asha");
+        assert_eq!(
+            people.with_token(code).get("/v1/me").0,
+            401,
+            "whoever sees the code has nothing"
+        );
+        asha.ok(&format!("/v1/devices/{}/freeze", device.author), &json!({}));
+        assert_eq!(laptop.get("/v1/me").0, 401);
+    });
+    asked.await;
+    gateway.stop().await;
+}

@@ -62,7 +62,8 @@ fn who_has_50_pays_30_without_a_network_and_gets_a_part_back() {
     let receipt = copied(&ravi);
     asha.press("Done").unwrap();
     asha.sees("₹30 to Ravi's Tea: no answer yet").unwrap();
-    asha.press("Pay somebody").unwrap();
+    asha.press("Show again").unwrap();
+    asha.press("Scan their receipt").unwrap();
     paste(&asha, &receipt);
     asha.sees("Accepted by Ravi's Tea").unwrap();
     keep(&asha, "accepted");
