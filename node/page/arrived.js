@@ -127,5 +127,6 @@ export function Received({ arrived, list, name, go, children }) {
       <p class="stacked"><${Sum} text=${sumOf(payment)} kind=${ended ? "gone" : ""} /> <b class="name">${who(payment)}</b></p></div>
     <div class="how"><p><${Marks} payment=${payment} /> ${clock(payment.time)} · ${ended ? why(payment) : text}</p>
       <${Small} kind="" icon="say" text=${say("again")} onClick=${() => speakAloud(spoken(sumOf(payment), payment.name))} /></div>
-    ${payment.id && !sureness(payment).disputed && payment.state !== "settled" && html`<button class="text" onClick=${() => go("Detail", { payment, shown: true })}>${say("receipt-code")}</button>`}</header>`;
+    <div class="head"><button class="text" onClick=${() => go("History")}>${say("history")}</button>
+      ${payment.id && !sureness(payment).disputed && payment.state !== "settled" && html`<button class="text" onClick=${() => go("Detail", { payment, shown: true })}>${say("receipt-code")}</button>`}</div></header>`;
 }

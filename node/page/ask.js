@@ -52,7 +52,7 @@ export function Ask({ own: phone, request, memo, payments, isAway, received, go 
     <div class="middle"><div class="bill"><div class="stub">
         ${request.amount_minor ? html`<${Sum} minor=${request.amount_minor} currency=${request.currency} />` : html`<b>${say("any-sum")}</b>`}${memo && html`<p class="who">${memo}</p>`}</div>
         <${Code} text=${request.uri} /></div>
-      <div role="status"><p class="lead">${say("hold")}</p><p class="soft small">${say(isAway ? "hold-away" : "hold-online")}</p></div>
+      <div role="status"><p class="lead">${say("hold")}</p><p class="soft small two-lines">${say(isAway ? "hold-away" : "hold-online")}</p></div>
       <div class="links">${!request.amount_minor && html`<button class="text" onClick=${poster}>${say("poster")}</button>`}
         <${Copy} key=${request.uri} text=${request.uri} label=${say("copy")} /></div></div>
     <${Dock}>${cancel}<${Scan} go=${go} /></${Dock}></section>`;

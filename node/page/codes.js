@@ -2,7 +2,7 @@
 
 import { html, useEffect, useMemo, useRef, useState } from "/page/vendor/preact.js";
 import { ask, looks, shows, table } from "/page/device.js";
-import { Dock, Icon } from "/page/parts.js";
+import { Dock, Gap, Icon } from "/page/parts.js";
 import { look as lookThroughCamera, readPicture } from "/page/scan.js";
 import encodeQR from "/page/vendor/qr.js";
 import { say, sentence } from "/page/words.js";
@@ -140,5 +140,5 @@ export function Scanner({ read, begin, scanned, start, links, children }) {
       ${problem ? html`<${Problem} text=${problem} />` : camera && html`<p class="soft" role="status">${camera}</p>`}
       <label class="small">${say("paste")}<textarea rows="1" spellcheck="false" autocapitalize="off" onInput=${paste}></textarea></label>
       <div class="links">${links}${file}</div></div>
-    <${Dock}>${children}${!on && html`<button class="do" onClick=${scan}><${Icon} name="scan" />${begin}</button>`}</${Dock}>`;
+    <${Dock}>${children}${on ? html`<${Gap} />` : html`<button class="do" onClick=${scan}><${Icon} name="scan" />${begin}</button>`}</${Dock}>`;
 }

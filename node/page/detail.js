@@ -5,7 +5,7 @@ import { Handover, Problem } from "/page/codes.js";
 import { ask } from "/page/device.js";
 import { unlock } from "/page/lock.js";
 import { atCounter } from "/page/online.js";
-import { Bar, Dock, Icon, Marks, Small, Sum, Yet } from "/page/parts.js";
+import { Bar, Dock, Gap, Icon, Marks, Small, Sum, Yet } from "/page/parts.js";
 import { called, latest, sureness, waitsForPayee, why } from "/page/payment.js";
 import { useShare } from "/page/picture.js";
 import { payFromPurse } from "/page/purse.js";
@@ -47,8 +47,8 @@ export function Detail({ payment: before, list, own, balance, isAway, isFresh, i
     return html`<section class="screen"><${Bar} title=${parties} />
       <div class="middle" role="status">${again && html`<p class="note problem">${say("had-before", { time: clock(payment.time) })}</p>`}
         <${Handover} id=${id} state=${payment.state} text=${say(how)}>${stands}${ended && html`<p class="small">${why(payment)}</p>`}</${Handover}></div>
-      <${Dock}><button key="done" class=${waits ? "or" : "do"} onClick=${done}>${say("done")}</button>
-        ${waits && html`<button class="do" onClick=${() => go("Collect", { isPayer: true })}><${Icon} name="scan" />${say("scan-answer")}</button>`}</${Dock}></section>`;
+      <${Dock}>${waits && html`<button class="or" onClick=${() => go("Collect", { isPayer: true })}>${say("scan-answer")}</button>`}
+        <button key="done" class="do" onClick=${done}>${say("done")}</button></${Dock}></section>`;
   }
   const code = id && !ended && html`<button class="text" onClick=${() => setGiven(true)}>${say(direction === "out" ? "show-again" : "receipt-code")}</button>`;
   if (isFresh && sure && direction === "out" && kind === "payment") return html`<${Paid} payment=${payment} own=${own} balance=${balance} go=${go}>${code}</${Paid}>`;
@@ -102,5 +102,5 @@ export function Refund({ payment, account, settle, look, go }) {
       <label>${say("how-much", { currency: sign(currency) })}<input class="large" inputmode="decimal" value=${text} onFocus=${(it) => it.target.select()} onInput=${(it) => setText(it.target.value)} /></label>
       <p class="soft small">${before > 0 ? `${say("refund")}: ${money(before, currency)}` : say("refund-part")}</p><${Problem} text=${wrong || problem} /></${Slip}>
     <${Dock}><button class="or" onClick=${() => go("Detail", { payment })}>${say("not-now")}</button>
-      ${!wrong && html`<button class="do sign" disabled=${isBusy} onClick=${give}>${say("refund-do", { sum: money(minor, currency) })}</button>`}</${Dock}></section>`;
+      ${wrong ? html`<${Gap} />` : html`<button class="do sign" disabled=${isBusy} onClick=${give}>${say("refund-do", { sum: money(minor, currency) })}</button>`}</${Dock}></section>`;
 }

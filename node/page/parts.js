@@ -53,6 +53,9 @@ export const Bar = ({ title, children }) => html`<header class="bar"><h1>${title
 /** What is to be done, where a thumb reaches it: the small one on the left, the large one on the right. */
 export const Dock = ({ children }) => html`<div class="dock">${children}</div>`;
 
+/** The place of a button that may come: none appears under a finger that aims at another. */
+export const Gap = () => html`<span class="do gap" />`;
+
 export const Back = ({ go, to = "Home", text = say("back"), kind = "or" }) => html`<button class=${kind} onClick=${() => go(to)}>${text}</button>`;
 
 /** What is not done yet, or has come to nothing. */
@@ -63,8 +66,8 @@ export function Row({ payment, go, isDated }) {
   const { time, kind, memo, direction, amount_minor: minor, returned_minor: returned, currency } = payment;
   const isGone = sureness(payment).ended || returned >= minor;
   const what = kind === "refund" ? say("refund") : returned > 0 ? `${say("refund")}: ${money(returned, currency)}` : memo;
-  return html`<button class="entry" onClick=${() => go("Detail", { payment })}><${Seal} name=${called(payment)} />
-    <span class="who">${called(payment)}</span><b class=${isGone ? "gone" : ""}>${direction === "in" ? "+" : "−"} ${money(minor, currency)}</b>
+  return html`<button class="entry" onClick=${() => go("Detail", { payment })}><b class="initial" aria-hidden="true">${initial(called(payment))}</b>
+    <span class="who">${called(payment)}</span><b class="much ${isGone ? "gone" : ""}">${direction === "in" ? "+" : "−"} ${money(minor, currency)}</b>
     <span class="who soft small">${[isDated ? shortDay(time) : clock(time), what].filter(Boolean).join(" · ")}</span><${Marks} payment=${payment} /></button>`;
 }
 

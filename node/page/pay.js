@@ -6,7 +6,7 @@ import { ask } from "/page/device.js";
 import { isLogin } from "/page/laptop.js";
 import { isLocked, unlock } from "/page/lock.js";
 import { draft, draftAsked, isOfBank, unanswered, useAccount } from "/page/online.js";
-import { Back, Bar, Dock, Icon, Sum } from "/page/parts.js";
+import { Back, Bar, Dock, Gap, Icon, Sum } from "/page/parts.js";
 import { bankNow, called, sureness, waitsForPayee } from "/page/payment.js";
 import { isFull, keep, ownName, people } from "/page/people.js";
 import { spendable } from "/page/purse.js";
@@ -52,7 +52,7 @@ export function Asked({ request, account, balance, go }) {
     <${Slip} name=${name} checked=${say("name-checked")}><${Sum} minor=${minor} currency=${currency} /><p>${memo}</p>
       <${Problem} text=${problem || hint} />${!hint && html`<${Place} />`}</${Slip}>
     <${Dock}><${Back} go=${go} text=${say("not-now")} />
-      ${!hint && html`<${Sign} minor=${minor} text=${say("pay-sum", { sum: money(minor, currency) })} pay=${() => go("Online", { payment: draftAsked(request) })} failed=${setProblem} />`}</${Dock}></section>`;
+      ${hint ? html`<${Gap} />` : html`<${Sign} minor=${minor} text=${say("pay-sum", { sum: money(minor, currency) })} pay=${() => go("Online", { payment: draftAsked(request) })} failed=${setProblem} />`}</${Dock}></section>`;
 }
 
 /** Whoever has not answered may only have missed the code: nobody pays twice for that. */
@@ -148,5 +148,6 @@ export function Confirm({ own, uri, asked, balance, payments, credits, account: 
       <${Problem} text=${problem || hint} />${!hint && !problem && html`<${Place} />`}</${Slip}>
     <${Dock}><${Back} go=${go} text=${say("not-now")} />
       ${paid && html`<button class="do" onClick=${() => go("Detail", { payment: paid })}>${say("see-payment")}</button>`}
+      ${!paid && !canPay && html`<${Gap} />`}
       ${canPay && html`<${Sign} minor=${minor} text=${say(isOnline ? "pay-online" : "pay-sum", { sum: money(minor, currency) })} pay=${pay} failed=${setProblem} />`}</${Dock}></section>`;
 }

@@ -88,7 +88,7 @@ fn who_has_50_pays_30_without_a_network_and_gets_a_part_back() {
     asha.sees("You have ₹45").unwrap();
     for phone in [&ravi, &asha] {
         phone.press("All payments").unwrap();
-        let rows = "return [...document.querySelectorAll('.list li .entry > b')].map((it) => it.textContent.slice(2)).sort()";
+        let rows = "return [...document.querySelectorAll('.list .much')].map((it) => it.textContent.slice(2)).sort()";
         phone.until(|| Ok(phone.run(rows)? == json!(["₹25", "₹30"])), "two rows").unwrap();
     }
 }
