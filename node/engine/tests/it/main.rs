@@ -14,7 +14,6 @@ mod forks;
 mod links;
 mod news;
 mod outcomes;
-mod parts;
 mod payments;
 mod refunds;
 mod renewal;
