@@ -52,7 +52,7 @@ parameters = { author = "$author" }
 
 # A blank body is none there, as in earlier releases; OpenAPI has no words for that.
 [[operations]]
-include-path = "/v1/resume"
+include-path-regex = "^/v1/(resume|requests/.*/accept)$"
 checks.negative_data_rejection.enabled = false
 END
 

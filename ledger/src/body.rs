@@ -3,7 +3,7 @@
 
 use crate::codec::{self, DecodeError, Text};
 use crate::id::{AuthorId, Hash, RequestId, Serial};
-use crate::limits::{BODY_BYTES_MAX, MEMO_BYTES_MAX};
+use crate::limits::{BODY_BYTES_MAX, MEMO_BYTES_MAX, PAYMENT_PARTS_MAX};
 use crate::money::Amount;
 use crate::record::entry::Kind;
 use alloc::vec::Vec;
@@ -31,8 +31,35 @@ pub struct Payment {
     pub category: u8,
     /// Where, if the payer wants to say.
     pub place: Option<Place>,
-    /// The group whose bill this pays, if any.
+    /// The group whose bill this pays, if any; or which [`Part`] of a larger payment it is.
     pub group: Option<[u8; 8]>,
+}
+
+/// That a payment is one of several, which follow each other in the log and pay one sum.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Part {
+    /// How many stand before it.
+    pub place: u8,
+    /// What all of them pay.
+    pub whole: Amount,
+}
+
+impl Part {
+    /// How a `group` begins that says so.
+    const MARK: u8 = b'+';
+
+    /// As [`Payment::group`] has it; none where the sum is too large for that.
+    pub fn written(self) -> Option<[u8; 8]> {
+        let [a, b, c, d, e, f, 0, 0] = self.whole.minor().to_le_bytes() else { return None };
+        Some([Self::MARK, self.place, a, b, c, d, e, f])
+    }
+
+    /// What a [`Payment::group`] says, if it says this.
+    pub fn read(group: [u8; 8]) -> Option<Self> {
+        let [Self::MARK, place, a, b, c, d, e, f] = group else { return None };
+        let whole = Amount::new(u64::from_le_bytes([a, b, c, d, e, f, 0, 0])).ok()?;
+        (usize::from(place) < PAYMENT_PARTS_MAX).then_some(Self { place, whole })
+    }
 }
 
 /// The plaintext of a refund.

@@ -19,6 +19,10 @@ pub const NAME_BYTES_MAX: usize = 64;
 /// Parts in which one payment may be returned. Each later look at the payment reads all of them.
 pub const REFUNDS_PER_PAYMENT_MAX: usize = 16;
 
+/// Entries in which one sum is paid. A whole limit takes three, since payees accept less of each entry that stands behind unsettled
+/// ones.
+pub const PAYMENT_PARTS_MAX: usize = 4;
+
 /// Banks that one network definition may number.
 pub const BANKS_MAX: usize = 1024;
 

@@ -26,8 +26,21 @@ pub const HINT_BYTES_MAX: usize = 128;
 /// How the numbers of standing requests begin. Others are random: one in four billion begins so. Payees of earlier versions
 /// have random ones for standing requests, too.
 const STANDING: [u8; 4] = *b"many";
+/// The same for requests that one payer may pay in parts. It leaves 40 bits to tell a shop's sales apart; a payee of an earlier
+/// version whose random number begins so refuses the parts, and the money returns.
+const IN_PARTS: [u8; 3] = *b"prt";
+/// The same for a standing request.
+const STANDING_IN_PARTS: [u8; 5] = *b"many+";
 
 impl RequestId {
+    /// The number of a request whose payee takes a payment in parts, from a random or a standing one.
+    #[must_use]
+    pub fn in_parts(mut self) -> Self {
+        let mark: &[u8] = if self.is_standing() { &STANDING_IN_PARTS } else { &IN_PARTS };
+        self.0[..mark.len()].copy_from_slice(mark);
+        self
+    }
+
     /// The number of a request that many may pay, as a code on the wall, from a random one.
     #[must_use]
     pub fn standing(self) -> Self {
@@ -82,6 +95,12 @@ pub enum ParseRequestError {
 }
 
 impl PaymentRequest {
+    /// Whether its payee takes a payment in parts ([`crate::body::Part`]). A session by Bluetooth carries one entry.
+    pub fn takes_parts(&self) -> bool {
+        let is_session = self.hints.iter().any(|hint| hint.starts_with("ble:"));
+        self.request == self.request.in_parts() && !is_session
+    }
+
     /// The text for a QR code or link.
     pub fn to_uri(&self) -> String {
         let mut bytes = codec::encode(self);

@@ -3,6 +3,8 @@
 import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
 import { ask } from "/page/device.js";
+import { unlock } from "/page/lock.js";
+import { Back, Bar, Dock, Sum } from "/page/parts.js";
 import { called } from "/page/payment.js";
 import { date, day, has, money, say } from "/page/words.js";
 
@@ -24,13 +26,13 @@ export function Account({ own, go }) {
   const [problem, setProblem] = useState("");
   const [isRefused, setRefused] = useState(false);
   const fail = ({ status, message, code }) => {
-    setProblem(status ? message : say("account-offline"));
+    setProblem(status !== 0 ? message : say("account-offline"));
     setRefused(status >= 400 && status < 500 && !own.digits && (!account || code === "no-login"));
   };
   const load = (path, body) => ask(path, body).then(setAccount, fail);
   const enter = () => {
     setProblem("");
-    ask("/v1/logins/device", {}).then(open, fail);
+    unlock().then(() => ask("/v1/logins/device", {})).then(open, fail);
   };
   useEffect(() => { load("/v1/account", {}); }, []);
   const lose = (device) => confirm(say("lost-sure")) && load("/v1/account/lost", { about: device.author });
@@ -43,15 +45,12 @@ export function Account({ own, go }) {
   const line = (line) => html`<li class="line"><span class="who">${line.counterparty ? called(line) : line.name ?? say(`line-${line.what}`)}</span>
     <span class="much">${line.change_minor < 0 ? "− " : ""}${money(Math.abs(line.change_minor), account.currency)}</span>
     <span class="soft small">${day(line.at)}${line.what === "refund" ? ` · ${say("line-refund")}` : ""}</span></li>`;
-  return html`<section class="screen">
-    <header class="bar"><h1>${account?.name ?? say("account")}</h1></header>
-    <${Problem} text=${problem} />
-    ${account && html`<div class="top"><p class="soft">${say("at-bank")}</p><div class="sum less">${money(account.balance_minor, account.currency)}</div></div>
-      ${!isRefused && html`<button class="do" onClick=${enter}>${say("open-account")}</button><p class="soft small top">${say("open-account-why")}</p>`}
-      <ul class="plain">${others.map(phone)}</ul>
-      <div class="list"><h2>${say("moved")}</h2><ul class="plain">${account.lines.map(line)}</ul></div>`}
-    ${!account && html`<div class="middle"></div>`}
-    ${isRefused && html`<${LogIn} />`}
-    <button class="${account ? "or" : "do"}" onClick=${() => go("Home")}>${say("back")}</button>
-  </section>`;
+  return html`<section class="screen"><${Bar} title=${account?.name ?? say("account")} />
+    <div class="body grows"><${Problem} text=${problem} />
+      ${account && html`<div class="steps"><h2>${say("at-bank")}</h2><${Sum} kind="less" minor=${account.balance_minor} currency=${account.currency} />
+          ${!isRefused && html`<button class="do" onClick=${enter}>${say("open-account")}</button><p class="soft small">${say("open-account-why")}</p>`}</div>
+        ${others.length > 0 && html`<ul class="lines">${others.map(phone)}</ul>`}
+        <div><h2 class="head">${say("moved")}</h2><ul>${account.lines.map(line)}</ul></div>`}
+      ${isRefused && html`<${LogIn} />`}</div>
+    <${Dock}><${Back} go=${go} /></${Dock}></section>`;
 }

@@ -1,17 +1,24 @@
 // The wallet: what the device says, looked at again and again, and the screen that a person is at.
 
-import { html, render, useCallback, useEffect, useState } from "/page/vendor/preact.js";
+import { html, render, useCallback, useEffect, useMemo, useState } from "/page/vendor/preact.js";
 import { Account } from "/page/account.js";
-import { Arrived, Credited } from "/page/arrived.js";
+import { Toast, useArrived } from "/page/arrived.js";
+import { Ask, Collect, Poster } from "/page/ask.js";
+import { isPayment as isPaymentCode } from "/page/codes.js";
 import { useBank } from "/page/credited.js";
+import { Detail, Refund } from "/page/detail.js";
 import { ask, brought, enter, phone, table, watch } from "/page/device.js";
-import { isPayment } from "/page/codes.js";
+import { Evening } from "/page/evening.js";
 import { History } from "/page/history.js";
-import { Again, Digits, Join, Unusable } from "/page/join.js";
+import { Home } from "/page/home.js";
+import { Again, Digits, Join, Newcomer, Unusable } from "/page/join.js";
+import { Laptop } from "/page/laptop.js";
 import { Limit } from "/page/limit.js";
+import { Lock } from "/page/lock.js";
 import { Online } from "/page/online.js";
-import { Ask, Collect, Confirm, Detail, Home, Message, Newcomer, Pay, Poster, Received } from "/page/screens.js";
-import { tellApart, waitsForPayee } from "/page/payment.js";
+import { Message } from "/page/parts.js";
+import { Asked, Confirm, Pay } from "/page/pay.js";
+import { isPayment, tellApart, waitsForPayee } from "/page/payment.js";
 import { People, Person, tellBank } from "/page/people.js";
 import { isPutAway, openSale, tellWithdrawn } from "/page/sale.js";
 import { language, say, speak } from "/page/words.js";
@@ -20,8 +27,10 @@ import { language, say, speak } from "/page/words.js";
 const LOOK_EVERY = 1000;
 /** For how long after paying somebody is still at it, seconds. */
 const SAME_PURCHASE_S = 600;
+/** So long a line may take to come, or to come back, before anybody reads that there is none; milliseconds. */
+const AWAY_AFTER = 3000;
 
-const SCREENS = { Account, Again, Credited, Digits, Home, Ask, Collect, Online, Pay, People, Person, Poster, Confirm, Detail, Received, History, Limit };
+const SCREENS = { Account, Again, Ask, Asked, Collect, Confirm, Detail, Digits, Evening, History, Home, Laptop, Limit, Lock, Online, Pay, People, Person, Poster, Refund };
 
 /** Screens at which somebody waits for a payment. */
 const AWAITING = ["Ask", "Collect", "Poster", "Online"];
@@ -33,6 +42,16 @@ function beginning() {
   return sale ? { screen: "Ask", ...sale } : { screen: "Home" };
 }
 
+/** Whether the bank has not been reached for a while. */
+function useAway(isSilent) {
+  const [isAway, setAway] = useState(false);
+  useEffect(() => {
+    const timer = setTimeout(() => setAway(isSilent), isSilent ? AWAY_AFTER : 0);
+    return () => clearTimeout(timer);
+  }, [isSilent]);
+  return isAway;
+}
+
 function Wallet() {
   const [known, setKnown] = useState(null);
   const [problem, setProblem] = useState(null);
@@ -42,11 +61,15 @@ function Wallet() {
   const [at, setAt] = useState(beginning);
   const bank = useBank(known ?? {}, AWAITING.includes(at.screen));
   const go = useCallback((screen, parts = {}) => {
-    // The phone's own "back" leads to the keypad, and not out of the wallet.
-    if (screen !== "Home" && !history.state) history.pushState("inside", "");
-    setAt({ screen, ...parts });
+    // The phone's own "back" leads to the first screen, and not out of the wallet.
+    if ((screen !== "Home" || parts.keypad) && !history.state) history.pushState("inside", "");
+    setAt(({ visit = 0 }) => ({ screen, visit: visit + 1, ...parts }));
     scrollTo(0, 0);
   }, []);
+  const news = useArrived({ ...bank, payments: known?.payments }, at, go);
+  const isAway = useAway(Boolean(known?.own) && !known.own.frozen && (!known.own.online || bank.isSilent));
+  /** All payments, whichever way they went, the newest first. */
+  const list = useMemo(() => [...(known?.payments ?? []).filter(isPayment), ...bank.credits].sort((one, other) => other.time - one.time), [known?.payments, bank.credits]);
   const look = useCallback(async () => {
     try {
       const own = await phone();
@@ -73,7 +96,7 @@ function Wallet() {
   useEffect(() => {
     // Whoever closed the page in the middle of paying goes on there.
     const last = known?.payments?.find(waitsForPayee);
-    if (last && !isPutAway(last.id) && at.screen === "Home" && last.time > Date.now() / 1000 - SAME_PURCHASE_S) go("Detail", { id: last.id });
+    if (last && !isPutAway(last.id) && at.screen === "Home" && last.time > Date.now() / 1000 - SAME_PURCHASE_S) go("Detail", { payment: last, isFresh: true });
   }, [Boolean(known?.payments)]);
   useEffect(() => {
     // Before the digits were compared, the bank says nothing of the account.
@@ -89,7 +112,7 @@ function Wallet() {
   }, [device.state]);
   useEffect(() => {
     // On a table another phone's code is held to this one's camera.
-    const hear = ({ origin, data }) => origin === table && data.scanned && go(isPayment(data.scanned) ? "Collect" : "Pay", { scanned: data.scanned });
+    const hear = ({ origin, data }) => origin === table && data.scanned && go(isPaymentCode(data.scanned) ? "Collect" : "Pay", { scanned: data.scanned });
     addEventListener("message", hear);
     return () => removeEventListener("message", hear);
   }, []);
@@ -99,13 +122,16 @@ function Wallet() {
   if (problem?.status === 0 && !known?.own) return html`<${Message} text=${say("silent")} command="hundi run" />`;
   if (!known) return problem && html`<${Message} text=${problem.message} />`;
   if (known.own && !known.balance?.currency) {
-    return html`<${Join} key=${language} own=${known.own} invitation=${brought.invitation} look=${look} redraw=${() => redraw((it) => it + 1)} />`;
+    return html`<${Join} key=${language} own=${known.own} isPrivate=${device.isPrivate} invitation=${brought.invitation} look=${look} redraw=${() => redraw((it) => it + 1)} />`;
   }
   if (!known.balance.currency) return html`<${Newcomer} />`;
   const reads = known.own?.digits && !putOff && at.screen === "Home";
   const Screen = SCREENS[reads ? "Digits" : at.screen];
   const later = () => { setPutOff(true); go("Home"); };
-  return html`<${Arrived} ...${bank} payments=${known.payments} at=${at} go=${go} /><${Screen} key=${language} ...${bank} ...${known} ...${at} go=${go} look=${look} later=${later} />`;
+  // The first screen keeps what is typed; all others begin anew with each visit.
+  const key = at.screen === "Home" ? language : `${language} ${at.visit}`;
+  const all = { ...bank, ...known, ...news, ...at, list, isAway, go, look, later };
+  return html`<${Toast} arrived=${Screen !== Home && !news.arrived?.stays && news.arrived} /><${Screen} key=${key} ...${all} />`;
 }
 
 await speak();

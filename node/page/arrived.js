@@ -1,13 +1,16 @@
 // Money that comes: each payment is told once, by a sound, aloud, and on the screen, whatever its owner looks at.
 
 import { html, useEffect, useRef, useState } from "/page/vendor/preact.js";
-import { called, isPayment, spoken, sureness } from "/page/payment.js";
+import { Icon, Marks, Seal, Small, Sum, Yet } from "/page/parts.js";
+import { called, isPayment, latest, spoken, sureness, why } from "/page/payment.js";
 import { end, openSale, pays, takeBack } from "/page/sale.js";
-import { announce } from "/page/sound.js";
-import { money, say } from "/page/words.js";
+import { announce, speakAloud } from "/page/sound.js";
+import { clock, money, say } from "/page/words.js";
 
 /** How long it is shown: the last one, and one that others wait behind; milliseconds. */
-const [SHOWN, SHOWN_BEFORE] = [8000, 2500];
+const [SHOWN, SHOWN_BEFORE] = [10_000, 3000];
+/** Nobody has read what was shown for less, milliseconds. */
+const GLANCE = 1000;
 /** More at once than these are told as one sum. */
 const APART_MAX = 3;
 const TOLD = "told";
@@ -15,6 +18,7 @@ const TOLD = "told";
 /** The ids that were told, in any window, and the sources that were listened to before: what a source has at first is no news. */
 const told = new Set();
 const recollect = () => JSON.parse(localStorage.getItem(TOLD) ?? "[]").forEach((id) => told.add(id));
+const idOf = (payment) => payment.id ?? payment.ref;
 /** A phone has many, and half of a hash is enough. */
 const short = (id) => id.slice(0, 32);
 
@@ -33,7 +37,6 @@ export function markTold(...ids) {
 /** What has come from a source and is told now, oldest first. */
 function news(source, all) {
   recollect();
-  const idOf = (it) => it.id ?? it.ref;
   const come = all.filter((it) => it.direction === "in" && isPayment(it) && sureness(it).sure && idOf(it) && !told.has(short(idOf(it))));
   const isKnown = told.has(source);
   markTold(source, ...come.map(idOf));
@@ -42,49 +45,49 @@ function news(source, all) {
 
 /** Cash that was paid in, as if it were payments. */
 const paidIn = ({ lines, currency }) => lines.filter((it) => it.what === "counter" && it.change_minor > 0 && !it.name).map(({ at, change_minor: minor }) =>
-  ({ ref: `${minor}-${at}`, direction: "in", kind: "payment", state: "settled", amount_minor: minor, currency, isCash: true }));
+  ({ ref: `${minor}-${at}`, direction: "in", kind: "payment", state: "settled", amount_minor: minor, currency, time: at, who: say("line-counter") }));
 
-/** What the screen says of payments, and the voice. */
-function words(payments) {
-  const { currency } = payments[0];
-  if (payments.length > APART_MAX) {
-    const sum = money(payments.reduce((all, it) => all + it.amount_minor, 0), currency);
-    return [{ sum, who: say("in-many", { count: payments.length }), said: spoken(sum) }];
-  }
-  return payments.map((it) => {
-    const sum = money(it.amount_minor, currency);
-    const who = it.isCash ? say("line-counter") : say("from", { name: called(it) }) + (it.kind === "refund" ? ` · ${say("refund")}` : "");
-    return { sum, who, said: spoken(sum, it.name) };
-  });
-}
+/** Many payments as one. */
+const together = (all) => ({ ...all[0], id: undefined, ref: `many-${idOf(all[0])}`, name: undefined, who: say("in-many", { count: all.length }),
+  amount_minor: all.reduce((sum, it) => sum + it.amount_minor, 0) });
 
-/** A sale that somebody has paid at the bank's counter. */
-export function Credited({ payment, go }) {
-  const sum = money(payment.amount_minor, payment.currency);
-  useEffect(() => { announce(spoken(sum, payment.name)); }, []);
-  return html`<section class="screen">
-    <div class="middle" role="status"><div class="seal" aria-hidden="true">✓</div><div class="sum">${sum}</div>
-      <p class="name">${say("from", { name: payment.name ?? say("line-counter") })}</p><p class="soft">${say("settled-in")}</p></div>
-    <button class="do" onClick=${() => go("Home")}>${say("next")}</button></section>`;
-}
+const sumOf = (payment) => money(payment.amount_minor, payment.currency);
+const who = (payment) => payment.who ?? say("from", { name: called(payment) }) + (payment.kind === "refund" ? ` · ${say("refund")}` : "");
 
-/** `at` is the screen, which may tell of a sale itself. It is pressed through: whoever types goes on. */
-export function Arrived({ payments, credits, isHeard, account, at, go }) {
+/**
+ * `arrived` is the payment that is being told, one at a time. That of a sale is `received`: it leads to the keypad, and `stays` there
+ * until it is `seen` or the next one comes.
+ */
+export function useArrived({ payments, credits, isHeard, account }, at, go) {
   const [lines, setLines] = useState([]);
+  const waiting = useRef([]);
+  const change = (next) => setLines((waiting.current = next(waiting.current)));
+  const shown = useRef({});
+  if (shown.current.line !== lines[0]) shown.current = { line: lines[0], since: performance.now() };
+  // What was told never comes back: it would pass for the next customer's money.
+  const isOver = (line) => line.stays || (line === shown.current.line && performance.now() - shown.current.since > GLANCE);
   const tell = (come) => {
     if (come.length === 0) return;
-    const fresh = words(come);
-    setLines((before) => [...before, ...fresh]);
-    announce(...fresh.map((it) => it.said));
+    const fresh = come.length > APART_MAX ? [together(come)] : come;
+    change((before) => [...before, ...fresh]);
+    announce(...fresh.map((it) => spoken(sumOf(it), it.name)));
+  };
+  const received = (payment) => {
+    const others = waiting.current.filter((it) => idOf(it) !== idOf(payment));
+    if (others.length === waiting.current.length && sureness(payment).sure) announce(spoken(sumOf(payment), payment.name));
+    if (openSale() && pays(payment, openSale().request)) end();
+    change(() => [{ ...payment, stays: true }, ...others.filter((it) => !isOver(it))]);
+    go("Home", { keypad: true });
   };
   useEffect(() => {
+    if (!payments) return;
     const sale = at.screen === "Ask" ? at : openSale();
     const come = news("device", payments);
     const sold = sale && come.find((it) => pays(it, sale.request));
     if (sold) end();
     // Whoever holds up the code, or scans for its payment, waits for just this.
     const isAwaited = sold && ["Ask", "Collect"].includes(at.screen);
-    if (isAwaited) go("Received", { id: sold.id });
+    if (isAwaited) received(sold);
     tell(come.filter((it) => !isAwaited || it !== sold));
   }, [payments]);
   const sold = useRef(null);
@@ -96,16 +99,34 @@ export function Arrived({ payments, credits, isHeard, account, at, go }) {
       sold.current = paid.ref;
       markTold(paid.ref);
       // Whoever else pays by that code gets the money back.
-      takeBack(sale).catch(end).then(() => go("Credited", { payment: paid }));
+      takeBack(sale).catch(end).then(() => received(paid));
     }
     // What a phone has promised is told by the device that is paid, when that has judged it.
     tell(news("bank", credits.filter((it) => !it.counterparty)));
   }, [credits, isHeard]);
   useEffect(() => { if (account) tell(news("cash", paidIn(account))); }, [account]);
+  const seen = () => change((all) => all.slice(1));
   useEffect(() => {
-    const timer = lines[0] && setTimeout(() => setLines((all) => all.slice(1)), lines[1] ? SHOWN_BEFORE : SHOWN);
+    const timer = lines[0] && (lines[1] || !lines[0].stays) && setTimeout(seen, lines[1] ? SHOWN_BEFORE : SHOWN);
     return () => clearTimeout(timer);
   }, [lines[0], Boolean(lines[1])]);
-  // One at a time: the sum that is being typed stays in sight.
-  return html`<div role="status">${lines[0] && html`<p class="arrived">✓ <b>${lines[0].sum}</b> ${lines[0].who}</p>`}</div>`;
+  // Who has gone on does not find it again.
+  useEffect(() => { if (at.screen !== "Home") change((all) => all.filter((it) => !isOver(it))); }, [at.visit]);
+  return { arrived: lines[0], received, seen };
+}
+
+/** Above any other screen, and above a sum that is being typed. It is pressed through: whoever types goes on. */
+export const Toast = ({ arrived }) => html`<div role="status">${arrived && html`<p class="arrived"><${Icon} name="tick" /><span><b>${sumOf(arrived)}</b> ${who(arrived)}</span></p>`}</div>`;
+
+/** The money is there. It takes the place of the cover; the keypad stays. */
+export function Received({ arrived, list, name, go, children }) {
+  const payment = latest(list, arrived);
+  const { sure, ended, text } = sureness(payment);
+  return html`<header key=${idOf(arrived)} class="got ${sure ? "green" : ""}"><div class="bar"><h1>${name}</h1>${children}</div>
+    <div class="came" role="status">${sure ? html`<${Seal} kind="live ${payment.state === "settled" ? "solid" : ""}"><${Icon} name="tick" /></${Seal}>` : html`<${Yet}>${say(ended ? "nothing" : "under-review")}</${Yet}>`}
+      <p class="stacked"><${Sum} text=${sumOf(payment)} kind=${ended ? "gone" : ""} /> <b class="name">${who(payment)}</b></p></div>
+    <div class="how"><p><${Marks} payment=${payment} /> ${clock(payment.time)} · ${ended ? why(payment) : text}</p>
+      <${Small} kind="" icon="say" text=${say("again")} onClick=${() => speakAloud(spoken(sumOf(payment), payment.name))} /></div>
+    <div class="head"><button class="text" onClick=${() => go("History")}>${say("history")}</button>
+      ${payment.id && !sureness(payment).disputed && payment.state !== "settled" && html`<button class="text" onClick=${() => go("Detail", { payment, shown: true })}>${say("receipt-code")}</button>`}</div></header>`;
 }

@@ -1,7 +1,8 @@
 // Codes between two screens: shown one after another, and read by the camera, from a picture, or by paste.
 
 import { html, useEffect, useMemo, useRef, useState } from "/page/vendor/preact.js";
-import { ask, shows } from "/page/device.js";
+import { ask, looks, shows, table } from "/page/device.js";
+import { Dock, Gap, Icon } from "/page/parts.js";
 import { look as lookThroughCamera, readPicture } from "/page/scan.js";
 import encodeQR from "/page/vendor/qr.js";
 import { say, sentence } from "/page/words.js";
@@ -29,7 +30,7 @@ function stayLit() {
 }
 
 /** A button that copies a text. Where the browser forbids that, the text is there to be copied by hand. */
-export function Copy({ text, label, kind }) {
+export function Copy({ text, label }) {
   const [state, setState] = useState("");
   const copy = async () => {
     try {
@@ -40,7 +41,7 @@ export function Copy({ text, label, kind }) {
     }
   };
   if (state === "refused") return html`<label class="small" role="alert">${say("no-copy")}<textarea rows="1" readonly value=${text} onFocus=${(it) => it.target.select()}></textarea></label>`;
-  return html`<button class=${kind} onClick=${copy}>${state ? say("copied") : label}</button>`;
+  return html`<button class="text" onClick=${copy}>${state ? say("copied") : label}</button>`;
 }
 
 export function Code({ text, name = say("code") }) {
@@ -54,7 +55,7 @@ export function Code({ text, name = say("code") }) {
 }
 
 /** What the other party of a payment reads off this screen, unless it knows already. */
-export function Handover({ id, state, text }) {
+export function Handover({ id, state, text, children }) {
   const [codes, setCodes] = useState(null);
   const [at, setAt] = useState(0);
   useEffect(() => { ask(`/v1/payments/${id}/codes`).then((said) => setCodes(said.codes), () => {}); }, [id, state]);
@@ -67,16 +68,17 @@ export function Handover({ id, state, text }) {
       clearInterval(timer);
     };
   }, [codes]);
-  if (!codes?.length) return codes && html`<p class="soft">${say("they-know")}</p>`;
-  return html`<${Code} text=${codes[at % codes.length]} name=${say("payment-code")} /><p>${text}</p>
-    <${Copy} kind="chip" text=${codes.join("\n")} label=${say("copy-text")} />`;
+  if (!codes?.length) return html`${children}${codes && html`<p class="soft">${say("they-know")}</p>`}`;
+  return html`<div class="bill"><div class="stub">${children}</div><${Code} text=${codes[at % codes.length]} name=${say("payment-code")} /></div>
+    <p class="lead">${text}</p><div class="links"><${Copy} text=${codes.join("\n")} label=${say("copy-text")} /></div>`;
 }
 
-/** Gives whatever is read to `read`, which says whether that was enough. */
-export function Scanner({ read, begin, scanned, start }) {
+/** Gives whatever is read to `read`, with all that came together and whether the camera saw it, which says whether that was enough. With `start` the camera needs no tap. */
+export function Scanner({ read, begin, scanned, start, links, children }) {
   const video = useRef(null);
   const [on, setOn] = useState(false);
   const [problem, setProblem] = useState("");
+  const [camera, setCamera] = useState("");
   const going = useRef(null);
   const stop = () => {
     going.current?.();
@@ -85,11 +87,11 @@ export function Scanner({ read, begin, scanned, start }) {
   };
   // A camera sees the same code many times: what was read is read once, and nothing more when that was enough.
   const seen = useRef({ text: "", done: false });
-  const take = async (text, again = true, all = text) => {
-    if (seen.current.done || (!again && seen.current.text === text)) return;
+  const take = async (text, { isSeen, all = text } = {}) => {
+    if (seen.current.done || (isSeen && seen.current.text === text)) return;
     seen.current.text = text;
     try {
-      if (await read(text, all)) {
+      if (await read(text, all, isSeen)) {
         seen.current.done = true;
         stop();
       }
@@ -99,25 +101,28 @@ export function Scanner({ read, begin, scanned, start }) {
     }
   };
   const scan = async () => {
-    setProblem("");
+    setCamera("");
     setOn(true);
     try {
       const last = { at: Date.now() };
-      const ends = await lookThroughCamera(video.current, (text) => { last.at = Date.now(); take(text, false); });
-      const timer = setInterval(() => Date.now() - last.at > DARK && setProblem(say("brighter")), 1000);
+      const ends = await lookThroughCamera(video.current, (text) => { last.at = Date.now(); take(text, { isSeen: true }); });
+      // Whoever has left while the camera began leaves it dark.
+      if (seen.current.done) return ends();
+      const timer = setInterval(() => setCamera(Date.now() - last.at > DARK ? say("brighter") : ""), 1000);
       going.current = () => { clearInterval(timer); ends(); };
     } catch {
       setOn(false);
-      setProblem(say("no-camera"));
+      setCamera(say("no-camera"));
     }
   };
   useEffect(() => () => {
     seen.current.done = true;
     going.current?.();
   }, []);
-  const takeAll = async (texts) => { for (const text of texts) await take(text, true, texts.join("\n")); };
+  const takeAll = async (texts) => { for (const text of texts) await take(text, { all: texts.join("\n") }); };
   useEffect(() => { if (scanned) takeAll(scanned.split("\n")); }, [scanned]);
-  useEffect(() => { if (start) scan(); }, []);
+  useEffect(() => { if (start && !scanned && !table) scan(); }, []);
+  useEffect(() => { looks(!scanned); return () => looks(false); }, []);
   const picture = async ({ target }) => {
     if (!target.files[0]) return;
     const { text, why } = await readPicture(target.files[0]).then((text) => ({ text, why: "no-code" }), () => ({ why: "no-picture" }));
@@ -130,9 +135,10 @@ export function Scanner({ read, begin, scanned, start }) {
     const texts = target.value.match(/HUNDI\*\S+/gi) ?? [target.value];
     await takeAll(texts.filter((it) => it.trim()));
   };
-  return html`<div class="middle"><video class="camera" ref=${video} playsinline muted hidden=${!on}></video>
-      <${Problem} text=${problem} />
-      <label>${say("paste")}<textarea rows="2" spellcheck="false" autocapitalize="off" onInput=${paste}></textarea></label></div>
-    ${!on && html`<button class="do" onClick=${scan}>${begin}</button>`}
-    <label class="button or">${say("picture")}<input type="file" accept="image/*" onChange=${picture} /></label>`;
+  const file = html`<label class="button text">${say("picture")}<input type="file" accept="image/*" onChange=${picture} /></label>`;
+  return html`<div class="middle"><div class="finder" hidden=${!on}><video ref=${video} playsinline muted></video></div>
+      ${problem ? html`<${Problem} text=${problem} />` : camera && html`<p class="soft" role="status">${camera}</p>`}
+      <label class="small">${say("paste")}<textarea rows="1" spellcheck="false" autocapitalize="off" onInput=${paste}></textarea></label>
+      <div class="links">${links}${file}</div></div>
+    <${Dock}>${children}${on ? html`<${Gap} />` : html`<button class="do" onClick=${scan}><${Icon} name="scan" />${begin}</button>`}</${Dock}>`;
 }

@@ -9,10 +9,14 @@ import { answer } from "/page/online.js";
 const [LISTED, SINCE] = ["listed", "listed-since"];
 /** How often the bank is asked for new payments, while somebody waits for one and else; and for all the rest. Milliseconds. */
 const [ASK_OFTEN, ASK_EVERY, ASK_SELDOM] = [2000, 4000, 30_000];
+/** How often it is asked who wants money, milliseconds. */
+const ASK_REQUESTS = 8000;
 /** Payments in one answer. */
 const AT_ONCE = 200;
 /** So far back the list is read again when the page is opened, seconds: a payee may have refused what the bank had paid. */
 const AGAIN_S = 7 * 86_400;
+/** How the number of a request begins that is paid in parts. */
+const IN_PARTS = "707274";
 
 let rows = JSON.parse(localStorage.getItem(LISTED) ?? "[]");
 let since = Number(localStorage.getItem(SINCE));
@@ -75,13 +79,19 @@ async function hear(here) {
   return keep(merge(rows, told.filter((it) => !here.has(it.ref)), from));
 }
 
-/** Without what the device has, and each with what was given back of it. */
+/** Without what the device has, and each with what was given back of it. The parts of another phone's payment are one. */
 function shown(all, here) {
   const returned = new Map();
   for (const { refund_of: of, amount_minor: minor, state } of all) {
     if (of && state === "settled") returned.set(of, (returned.get(of) ?? 0) + minor);
   }
-  return all.filter((it) => !here.has(it.ref)).map((it) => ({ ...it, returned_minor: returned.get(it.ref) ?? 0 }));
+  const whole = new Map();
+  for (const it of all.filter(({ ref }) => !here.has(ref))) {
+    const name = it.counterparty && !it.key && it.request?.startsWith(IN_PARTS) ? `${it.counterparty} ${it.request} ${it.state}` : it;
+    const before = whole.get(name) ?? { ...it, amount_minor: 0, returned_minor: 0 };
+    whole.set(name, { ...before, amount_minor: before.amount_minor + it.amount_minor, returned_minor: before.returned_minor + (returned.get(it.ref) ?? 0) });
+  }
+  return [...whole.values()];
 }
 
 /** Asks now, and again a while after each answer, as long as the page is seen. Without a network it is asked the next time. */
@@ -100,12 +110,13 @@ function again(pause, question, heard, failed = () => {}) {
 
 /**
  * `credits` are those payments, and `isHeard` says that the bank has told them since the page was opened. `account` is there while the
- * bank answers. `settle` adds what this phone has just had paid.
+ * bank answers. `settle` adds what this phone has just had paid. `requests` are those of others for money, until they are
+ * `answered`.
  */
 export function useBank({ own, balance, payments = [] }, isWaiting) {
   const [list, setList] = useState({ all: rows });
   const [account, setAccount] = useState(null);
-  const here = useMemo(() => new Set(payments.map((it) => it.id)), [payments]);
+  const here = useMemo(() => new Set(payments.flatMap((it) => it.parts ?? it.id)), [payments]);
   // Before the digits were compared, the bank says nothing of the account.
   const isThere = Boolean(own?.online && !own.digits);
   // A line that has died is noticed here first.
@@ -121,7 +132,13 @@ export function useBank({ own, balance, payments = [] }, isWaiting) {
     if (isThere && !isSilent) return again(ASK_SELDOM, () => ask("/v1/account", {}), setAccount);
     setAccount(null);
   }, [isThere, isSilent, list.all, balance?.left_minor, balance?.promised_unsettled_minor, balance?.received_settled_minor]);
+  const [requests, setRequests] = useState([]);
+  useEffect(() => {
+    if (isThere && !isSilent) return again(ASK_REQUESTS, () => ask("/v1/account/requests", {}), (said) => setRequests(said.requests));
+    setRequests([]);
+  }, [isThere, isSilent]);
+  const answered = ({ id }) => setRequests((all) => all.filter((it) => it.id !== id));
   const credits = useMemo(() => shown(list.all, here), [list.all, here]);
   const settle = (paid) => setList((before) => ({ ...before, all: keep([paid, ...rows.filter((it) => it.ref !== paid.ref)]) }));
-  return { credits, isHeard: list.isHeard, account, settle };
+  return { credits, isHeard: list.isHeard, isSilent, account, requests, answered, settle };
 }

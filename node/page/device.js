@@ -34,6 +34,9 @@ export const table = parent === window ? null : new URL(document.referrer).origi
 /** Tells the table which code this phone shows; nothing when it shows none. */
 export const shows = (uri) => table && parent.postMessage({ shows: uri }, table);
 
+/** Tells it whether this phone looks for a code. */
+export const looks = (is) => table && parent.postMessage({ looks: is }, table);
+
 /** Asks the device; with a body it is told to do something. */
 export async function ask(path, body) {
   const headers = { authorization: `Bearer ${sessionStorage.getItem(TOKEN)}` };

@@ -2,9 +2,11 @@
 
 import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { ask, beginAgain, brought, openHere, stay } from "/page/device.js";
-import { Problem, Scanner } from "/page/codes.js";
+import { Copy, Problem, Scanner } from "/page/codes.js";
 import { forgetListed } from "/page/credited.js";
+import { FirstScreen } from "/page/home.js";
 import { toNext } from "/page/languages.js";
+import { Back, Bar, Dock, Seal, Sum } from "/page/parts.js";
 import { language, money, say, switchLanguage } from "/page/words.js";
 
 /** Why a device does not answer, and what to do. */
@@ -13,8 +15,17 @@ export function Unusable({ state, detail }) {
   return html`<section class="screen"><div class="middle" role="alert">
     <h1 class="name">${say(`device-${state}`)}</h1><p class="soft">${say(`device-${state}-why`)}</p>
     ${detail && state !== "full" && html`<p class="note small">${detail}</p>`}</div>
-    ${state === "elsewhere" ? html`<button class="do" onClick=${openHere}>${say("open-here")}</button>` : html`<button class="do" onClick=${() => location.reload()}>${say("open-again")}</button>`}
-  </section>`;
+    <${Dock}><button class="do" onClick=${state === "elsewhere" ? openHere : () => location.reload()}>${say(state === "elsewhere" ? "open-here" : "open-again")}</button></${Dock}></section>`;
+}
+
+/** The bank does not know this device yet. */
+export function Newcomer() {
+  const [status, setStatus] = useState(null);
+  useEffect(() => { ask("/v1/status").then(setStatus); }, []);
+  return html`<section class="screen"><${Bar} title="hundi" /><div class="middle">
+    <p class="name">${say("newcomer")}</p><p class="soft">${say("newcomer-why")}</p>
+    ${status && html`<p class="note"><code>${status.author}</code></p><p class="note"><code>${status.sealing_key}</code></p>`}
+  </div></section>`;
 }
 
 /** How often a bank that does not answer is asked who it is, milliseconds. */
@@ -24,7 +35,7 @@ const MEET_EVERY = 3000;
 const invitationIn = (text) => text.match(/(?:join=|\b)([a-z2-7]{26})\b/i)?.[1];
 
 /** Joins a bank: nothing happens before somebody taps. */
-export function Join({ own, invitation, look, redraw }) {
+export function Join({ own, invitation, isPrivate, look, redraw }) {
   const [secret, setSecret] = useState(invitation ?? null);
   const [bank, setBank] = useState("");
   const [problem, setProblem] = useState("");
@@ -58,20 +69,26 @@ export function Join({ own, invitation, look, redraw }) {
     return true;
   };
   const top = html`<header class="bar"><h1>${bank || "hundi"}</h1>
-    <button class="chip" ...${toNext(language)} onClick=${async () => { await switchLanguage(); redraw(); }} /></header>`;
+    <button class="text" ...${toNext(language)} onClick=${async () => { await switchLanguage(); redraw(); }} /></header>`;
   const trouble = html`<${Problem} text=${problem} />`;
   if (own.joined && !problem && !secret) {
     return html`<section class="screen">${top}<div class="middle" role="status"><p class="name">${say("joining")}</p><p class="soft">${say("joining-why")}</p></div></section>`;
   }
+  // An iPhone keeps a tab's wallet apart from that of its icon, and deletes it after a week without a visit.
+  const unsafe = navigator.standalone === false ? "tab" : isPrivate && "private";
   if (secret) {
-    return html`<section class="screen">${top}
-      <div class="middle"><p class="name">${bank && say("invited", { bank })}</p><p class="soft">${say("invited-why")}</p>${trouble}</div>
-      <button class="do" disabled=${busy} onClick=${join}>${say("join")}</button></section>`;
+    const link = `${location.origin}/#join=${secret}`;
+    return html`<section class="screen home"><div class="cover">${top}
+        <div class="hello">${!unsafe && html`<${Seal} name=${bank} kind="sewn" />`}<p class="name">${bank && say("invited", { bank })}</p>${!unsafe && html`<p>${say("invited-why")}</p>`}</div></div>
+      <div class="body">${unsafe
+        ? html`<div class="note problem" role="alert"><b>${say(`join-${unsafe}`)}</b><p>${say(`join-${unsafe}-why`)}</p><${Copy} text=${link} label=${say("copy-invitation")} /></div>`
+        : html`<${FirstScreen} />`}${trouble}</div>
+      <${Dock}><button class=${unsafe ? "or" : "do"} disabled=${busy} onClick=${join}>${say(unsafe ? "join-anyway" : "join")}</button></${Dock}></section>`;
   }
-  return html`<section class="screen">${top}
-    <div class="middle"><p class="name">${say("welcome")}</p><p class="soft">${say("welcome-why")}</p>${trouble}</div>
-    ${brought.request && html`<a class="do" href="/counter#/pay/${encodeURIComponent(brought.request)}">${say("at-counter")}</a>`}
-    <${Scanner} read=${read} begin=${say("scan-invitation")} /></section>`;
+  const counter = brought.request && html`<a class="do" href="/counter#/pay/${encodeURIComponent(brought.request)}">${say("at-counter")}</a>`;
+  return html`<section class="screen"><div class="cover">${top}<div class="hello"><p class="name">${say("welcome")}</p><p>${say("welcome-why")}</p>
+      ${brought.request && unsafe === "tab" && html`<p>${say("welcome-icon")}</p>`}</div></div>
+    <div class="body">${trouble}${counter}</div><${Scanner} read=${read} begin=${say("scan-invitation")} /></section>`;
 }
 
 /** A phone that was stopped, and a new paper for it. */
@@ -84,14 +101,13 @@ export function Again({ invitation, payments, balance, go }) {
   };
   return html`<section class="screen"><div class="middle"><h1 class="name">${say("again-sure")}</h1><p class="soft">${say("again-why")}</p>
       <${Problem} text=${waits > 0 && say("again-waits", { sum: money(waits, balance.currency) })} /></div>
-    ${waits === 0 && html`<button class="do" onClick=${begin}>${say("begin-again")}</button>`}
-    <button class="or" onClick=${() => go("Home")}>${say("not-now")}</button></section>`;
+    <${Dock}><${Back} go=${go} text=${say("not-now")} />${waits === 0 && html`<button class="do" onClick=${begin}>${say("begin-again")}</button>`}</${Dock}></section>`;
 }
 
 /** What the bank's clerk types: only then come name, money and limit. Nothing on it moves when that happens. */
 export function Digits({ own, go, later }) {
   useEffect(() => { if (!own.digits) go("Home"); }, [own.digits]);
-  return html`<section class="screen"><header class="bar"><h1>${own.bank}</h1></header>
-    <div class="middle"><p class="name">${say("digits")}</p><div class="sum digits">${own.digits}</div><p class="soft">${say("digits-why")}</p></div>
-    <button class="do" onClick=${later}>${say("later")}</button></section>`;
+  return html`<section class="screen"><${Bar} title=${own.bank} />
+    <div class="middle"><p class="name">${say("digits")}</p><${Sum} kind="digits" text=${own.digits ?? ""} /><p class="soft">${say("digits-why")}</p></div>
+    <${Dock}><button class="or" onClick=${later}>${say("later")}</button></${Dock}></section>`;
 }

@@ -1,14 +1,17 @@
-// What a phone can pay without a network.
+// What is behind the one number: the account, the limit for times without a network, and how this phone is set.
 
 import { html, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
 import { ask } from "/page/device.js";
-import { Back, Bar, Sum } from "/page/parts.js";
+import { FirstScreen } from "/page/home.js";
+import { isLocked } from "/page/lock.js";
+import { Back, Bar, Dock, Icon, Sum } from "/page/parts.js";
+import { spendable } from "/page/purse.js";
 import { day, money, readSum, say, sign } from "/page/words.js";
 
 /** What can be promised, until when, and how to have more. */
-export function Limit({ own, balance, payments, go, look }) {
-  const { currency, expiry, left_minor: left, can_pay_now_minor: once, asked_minor: asked } = balance;
+export function Limit({ own, balance, account, payments, go, look }) {
+  const { currency, expiry, left_minor: left, can_pay_in_parts_minor: once, asked_minor: asked } = balance;
   const [sum, setSum] = useState("");
   const [problem, setProblem] = useState("");
   const last = payments.find((it) => it.asked_minor > 0);
@@ -23,17 +26,19 @@ export function Limit({ own, balance, payments, go, look }) {
       setProblem(refused.message);
     }
   };
-  return html`<section class="screen">
-    <${Bar} title=${say("your-limit")} />
-    <div class="middle"><${Sum} minor=${left} currency=${currency} />
-      <p>${stopped ? say("stopped-why") : expiry ? say("limit-until", { day: day(expiry), once: money(once, currency) }) : say(balance.ended ? "limit-ended" : "no-limit-why")}</p>
-      <p class="soft small">${say(stopped ? "stopped-again" : "limit-renews")}</p>
-      ${own?.clock_ahead_s ? html`<p class="soft small">${say(own.clock_ahead_s > 0 ? "clock-ahead" : "clock-behind", { minutes: Math.round(Math.abs(own.clock_ahead_s) / 60) })}</p>` : null}
-      ${asked && html`<p class="note">${say("asked", { sum: money(asked, currency) })}</p>`}
-      <${Problem} text=${problem || (!asked && last?.reason)} />
-      ${!stopped && html`<label>${say("other-limit", { currency: sign(currency) })}<input inputmode="decimal" value=${sum} onInput=${(it) => setSum(it.target.value)} /></label>`}</div>
-    ${!stopped && html`<button class="do" onClick=${wish}>${say("ask-bank")}</button>`}
-    ${own && html`<button class="or" onClick=${() => go("Account")}>${say("account")}</button>`}
-    <${Back} go=${go} />
-  </section>`;
+  const all = account && spendable(account, balance);
+  const leads = (screen, text, more) => html`<button class="leads" onClick=${() => go(screen)}><span>${text}</span><span class="soft">${more}</span><${Icon} name="next" /></button>`;
+  const none = balance.ended ? "limit-ended" : all === 0 ? "no-money-why" : "no-limit-why";
+  return html`<section class="screen"><${Bar} title=${say("your-money")}>${account && html`<b>${money(all, currency)}</b>`}</${Bar}>
+    <div class="body grows"><div class="steps"><h2>${say("your-limit")}</h2><${Sum} minor=${left} currency=${currency} kind="less" />
+        <p>${stopped ? say("stopped-why") : expiry ? say(once < left ? "limit-once" : "limit-until", { day: day(expiry), once: money(once, currency) }) : say(none)}</p>
+        <p class="soft small">${say(stopped ? "stopped-again" : "limit-renews")}</p>
+        ${own?.clock_ahead_s ? html`<p class="soft small">${say(own.clock_ahead_s > 0 ? "clock-ahead" : "clock-behind", { minutes: Math.round(Math.abs(own.clock_ahead_s) / 60) })}</p>` : null}
+        ${asked && html`<p><b>${say("asked", { sum: money(asked, currency) })}</b></p>`}
+        ${!stopped && html`<div class="field"><label class="small">${say("other-limit", { currency: sign(currency) })}<input inputmode="decimal" value=${sum} onInput=${(it) => setSum(it.target.value)} /></label>
+          <button class="or" onClick=${wish}>${say("ask-bank")}</button></div>`}
+        <${Problem} text=${problem || (!asked && last?.reason)} /></div>
+      ${own && html`<div>${leads("Account", say("account"), account && money(account.balance_minor, currency))}${leads("Lock", say("lock"), say(isLocked() ? "on" : "off"))}</div>`}
+      <${FirstScreen} /></div>
+    <${Dock}><${Back} go=${go} /></${Dock}></section>`;
 }

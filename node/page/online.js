@@ -5,9 +5,11 @@ import { LogIn } from "/page/account.js";
 import { Problem } from "/page/codes.js";
 import { ask } from "/page/device.js";
 import { sendOnce } from "/page/once.js";
-import { called, sureness } from "/page/payment.js";
+import { Back, Bar, Dock, Sum, Yet } from "/page/parts.js";
+import { called } from "/page/payment.js";
 import { payFromPurse } from "/page/purse.js";
-import { clock, day, has, money, say } from "/page/words.js";
+import { Paid, Sealed, Slip } from "/page/slip.js";
+import { clock, day, has, say } from "/page/words.js";
 
 const KEPT = "online";
 
@@ -17,7 +19,7 @@ const others = ({ key }) => unanswered().filter((it) => it.key !== key);
 const save = (payments) => localStorage.setItem(KEPT, JSON.stringify(payments));
 
 /** Finds a payment in the list. The bank knows a sale by its request, and nobody's code on a wall. */
-const among = (all, { key }) => all.find((it) => it.direction === "out" && (it.key ?? it.request) === key);
+const among = (all, { key }) => all.find((it) => it.direction === "out" && [it.key ?? it.request, it.ref].includes(key));
 
 /** The bank has told what was paid: that waits for no answer. */
 export const answer = (told) => save(unanswered().filter((it) => !among(told, it)));
@@ -46,6 +48,18 @@ export function draft({ request, payee, name, memo, currency }, uri, minor, { ac
   };
 }
 
+/** The same for what somebody has asked for at the counter: the payment will have the request's number. */
+export const draftAsked = ({ id, name, memo, currency, amount_minor }) => ({
+  key: id, path: `/v1/requests/${id}/accept`, order: {}, name, memo, currency, time: Math.floor(Date.now() / 1000),
+  amount_minor, returned_minor: 0, direction: "out", kind: "payment", state: "signed",
+});
+
+/** Has the bank's counter do something, logged in by this phone's own key. */
+export async function atCounter(path, order, key) {
+  const { token } = await ask("/v1/logins/device", {});
+  return ask("/v1/counter", { path, token, key, order });
+}
+
 /** Why the bank refuses. Its counter and this device mean different things by some words. */
 const why = ({ code, detail }) => (has(`counter-${code}`) ? say(`counter-${code}`) : detail);
 
@@ -60,7 +74,7 @@ async function send(payment) {
     return { wrong: refused.status ? why(refused) : say("not-reached"), isBarred: refused.code === "no-login" };
   }
   const keep = (sent) => save([...others(payment), ...(sent ? [sent] : [])]);
-  const order = ({ key, order }) => payFromPurse(order, (order) => ask("/v1/counter/payments", { token: login.token, key, order }));
+  const order = ({ key, order, path = "/v1/payments", amount_minor: minor }) => payFromPurse(order, (order) => ask("/v1/counter", { path, token: login.token, key, order }), minor);
   // What cannot be kept could not be asked for again.
   const { done, refused, isClear, isFull } = await sendOnce({ kept, fresh: payment, keep, send: order }).catch(() => ({ isFull: true }));
   if (isFull) return { wrong: say("device-full") };
@@ -69,37 +83,23 @@ async function send(payment) {
   return { paid: { ...payment, order: undefined, ref: done.id, name: done.to_name, time: done.at, state: "settled" } };
 }
 
-/** One such payment: it `begins` now, or has no answer yet. Or any of the bank's list. */
-export function Online({ payment, begins, credits, go, settle }) {
-  const [{ isBusy, wrong, problem, isBarred, ...state }, setState] = useState({ isBusy: begins, paid: !payment.order && payment });
-  const paid = credits.find((it) => it.ref && it.ref === state.paid?.ref) ?? (state.paid || among(credits, payment));
+/** Sends one such payment, for the first time or once more. */
+export function Online({ payment, credits, own, balance, go, settle, answered }) {
+  const [{ isBusy, wrong, problem, isBarred, ...state }, setState] = useState({ isBusy: true });
+  const paid = state.paid ?? among(credits, payment);
   const pay = async () => {
     setState({ isBusy: true });
     const came = await send(payment);
     if (came.paid) settle(came.paid);
+    if (came.paid) answered({ id: payment.key });
     setState(came);
   };
-  useEffect(() => { if (begins) pay(); }, []);
-  const { amount_minor: minor, currency, memo, time } = paid || payment;
-  const sum = money(minor, currency);
-  const who = say(payment.direction === "in" ? "from" : "to", { name: called(paid || payment) });
-  const mark = (marks, text, isSure) => html`<span class="marks big ${isSure ? "sure" : ""}" aria-hidden="true">${marks}</span><p class="name">${text}</p>`;
-  const parties = html`<div class="sum ${sum.length > 9 ? "long" : "less"}">${sum}</div><p class="name">${who}</p><p>${memo}</p>`;
-  const done = html`<button class="do" onClick=${() => go("Home")}>${say("done")}</button>`;
-  const bar = html`<header class="bar"><h1>${day(time)}, ${clock(time)}</h1></header>`;
-  if (isBusy && !paid) return html`<section class="screen">${bar}<div class="middle" role="status">${parties}<p class="soft">${say("joining")}</p></div></section>`;
-  if (paid) {
-    const { marks, text, sure } = sureness(paid);
-    const returned = paid.returned_minor > 0 && `${say("refund")}: ${money(paid.returned_minor, currency)}`;
-    const more = returned || (paid.kind === "refund" ? say("refund") : sure && paid.direction === "out" && say("paid-online"));
-    return html`<section class="screen">${bar}<div class="middle" role="status">${parties}${mark(marks, text, sure)}<p class=${returned ? "name" : "soft"}>${more}</p></div>${done}</section>`;
-  }
-  if (wrong) {
-    // A sum that nobody got does not look like one that somebody did.
-    return html`<section class="screen">${bar}<div class="middle" role="status">${mark("✕", say("nothing"))}<p>${sum} ${who}</p><${Problem} text=${wrong} /></div>
-      ${isBarred && html`<${LogIn} />`}${done}</section>`;
-  }
-  return html`<section class="screen">${bar}<div class="middle" role="status">${parties}${mark("◔", say("no-answer"))}<p class="soft">${say("no-answer-why")}</p><${Problem} text=${problem} /></div>
-    <button class="do" onClick=${pay}>${say("ask-again")}</button>
-    <button class="or" onClick=${() => go("Home")}>${say("later")}</button></section>`;
+  useEffect(() => { pay(); }, []);
+  if (paid) return html`<${Paid} payment=${paid} own=${own} balance=${balance} more=${say("paid-online")} go=${go} />`;
+  if (isBusy) return html`<${Sealed} payment=${payment} mine=${balance.name} />`;
+  return html`<section class="screen"><${Bar} title="${day(payment.time)}, ${clock(payment.time)}" />
+    <${Slip} name=${called(payment)}><div class="lines" role="status"><${Yet}>${wrong ? `✕ ${say("nothing")}` : `◔ ${say("no-answer")}`}</${Yet}>
+      <${Sum} minor=${payment.amount_minor} currency=${payment.currency} kind=${wrong ? "gone" : ""} /><p>${payment.memo}</p>${!wrong && html`<p class="soft">${say("no-answer-why")}</p>`}</div>
+      <${Problem} text=${wrong || problem} />${isBarred && html`<${LogIn} />`}</${Slip}>
+    <${Dock}>${wrong ? html`<${Back} kind="do" go=${go} text=${say("done")} />` : html`<${Back} go=${go} text=${say("later")} /><button class="do" onClick=${pay}>${say("ask-again")}</button>`}</${Dock}></section>`;
 }

@@ -1,22 +1,76 @@
 // What many screens have.
 
 import { html } from "/page/vendor/preact.js";
-import { sureness } from "/page/payment.js";
-import { money, say } from "/page/words.js";
+import { called, sureness } from "/page/payment.js";
+import { clock, money, say, shortDay } from "/page/words.js";
 
-export function Marks({ payment, big }) {
+const ICONS = {
+  back: "M15 5l-7 7 7 7",
+  next: "M9 5l7 7-7 7",
+  tick: "M4 13l5 5L20 6",
+  scan: "M3 8V5a2 2 0 0 1 2-2h3M16 3h3a2 2 0 0 1 2 2v3M21 16v3a2 2 0 0 1-2 2h-3M8 21H5a2 2 0 0 1-2-2v-3M7 12h10",
+  code: "M4 4h6v6H4zM14 4h6v6h-6zM4 14h6v6H4zM14 14h2v2M20 14v2M14 20h2M19 20h1",
+  cash: "M3 7h18v10H3zM12 10a2 2 0 1 0 .01 0M6.5 12h.01M17.5 12h.01",
+  wait: "M12 3a9 9 0 1 0 .01 0M12 7v5l3 2",
+  off: "M4 10a12 12 0 0 1 4-2.600M12 6.500a12 12 0 0 1 8 3.500M8 14a6 6 0 0 1 3-1.500M12 18.500v.1M4 4l16 16",
+  shield: "M12 3l8 3v6c0 5-3.5 7.5-8 9-4.5-1.5-8-4-8-9V6zM8.5 12l2.5 2.5 4.5-5",
+  share: "M12 15V3M7.5 7L12 3l4.5 4M5 12v8h14v-8",
+  say: "M4 9v6h4l5 4V5L8 9zM16.5 9a4 4 0 0 1 0 6M19 6.500a8 8 0 0 1 0 11",
+  delete: "M8 5h12a1 1 0 0 1 1 1v12a1 1 0 0 1-1 1H8l-6-7zM11 9.500l5 5M16 9.500l-5 5",
+  lock: "M5 11h14v10H5zM8 11V7a4 4 0 0 1 8 0v4",
+};
+
+export const Icon = ({ name }) => html`<svg class="icon" viewBox="0 0 24 24" aria-hidden="true"><path d=${ICONS[name]} /></svg>`;
+
+/** A button that has room for a picture alone. */
+export const Small = ({ icon, text, kind = "or", ...rest }) =>
+  html`<button class="${kind} small-button" title=${text} ...${rest}><${Icon} name=${icon} /><span class="unseen">${text}</span></button>`;
+
+/** The edge of a seal: eighteen waves in a square of 100. */
+export const WAVES = Array.from({ length: 19 }, (_, at) => {
+  const [x, y] = [Math.cos, Math.sin].map((wave) => (50 + 44 * wave((at * Math.PI) / 9)).toFixed(1));
+  return at ? `A8.3 8.3 0 0 1 ${x} ${y}` : `M${x} ${y}`;
+}).join("");
+
+/** The first letter of a name, with its vowel sign. A number that stands for a name has none. */
+export const initial = (name) => (name ?? "").replace(/^\d+-.*…$/, "").match(/\p{L}\p{M}*/u)?.[0].replace("\u094d", "").toUpperCase() ?? "";
+
+/** Everybody has a seal: on the cover it is sewn, under a payment it is pressed. */
+export const Seal = ({ name, kind = "", children = initial(name) }) =>
+  html`<span class="seal ${kind}" aria-hidden="true"><svg viewBox="0 0 100 100"><path pathLength="18" d=${WAVES} /></svg><b>${children}</b></span>`;
+
+export function Marks({ payment }) {
   const { marks, sure, text } = sureness(payment);
-  return html`<span class="marks ${sure ? "sure" : ""} ${big ? "big" : ""}" role="img" aria-label=${text}>${marks}</span>`;
+  return html`<span class="marks ${sure ? "sure" : ""}" role="img" aria-label=${text}>${marks}</span>`;
 }
 
-export function Sum({ minor, currency, less }) {
-  const text = money(minor, currency);
-  return html`<div class="sum ${text.length > 9 ? "long" : ""} ${less ? "less" : ""}">${text}</div>`;
+/** A sum that is as large as its line lets it be. */
+export const Sum = ({ minor, currency, text = money(minor, currency), kind = "", as = "span", ...rest }) =>
+  html`<${as} class="sum ${kind}" style=${{ "--letters": text.length }} ...${rest}>${text}</${as}>`;
+
+export const Bar = ({ title, children }) => html`<header class="bar"><h1>${title}</h1>${children}</header>`;
+
+/** What is to be done, where a thumb reaches it: the small one on the left, the large one on the right. */
+export const Dock = ({ children }) => html`<div class="dock">${children}</div>`;
+
+/** The place of a button that may come: none appears under a finger that aims at another. */
+export const Gap = () => html`<span class="do gap" />`;
+
+export const Back = ({ go, to = "Home", text = say("back"), kind = "or" }) => html`<button class=${kind} onClick=${() => go(to)}>${text}</button>`;
+
+/** What is not done yet, or has come to nothing. */
+export const Yet = ({ children }) => html`<p class="yet">${children}</p>`;
+
+/** One payment in a list. `isDated` says its day, too. */
+export function Row({ payment, go, isDated }) {
+  const { time, kind, memo, direction, amount_minor: minor, returned_minor: returned, currency } = payment;
+  const isGone = sureness(payment).ended || returned >= minor;
+  const what = kind === "refund" ? say("refund") : returned > 0 ? `${say("refund")}: ${money(returned, currency)}` : memo;
+  return html`<button class="entry" onClick=${() => go("Detail", { payment })}><b class="initial" aria-hidden="true">${initial(called(payment))}</b>
+    <span class="who">${called(payment)}</span><b class="much ${isGone ? "gone" : ""}">${direction === "in" ? "+" : "−"} ${money(minor, currency)}</b>
+    <span class="who soft small">${[isDated ? shortDay(time) : clock(time), what].filter(Boolean).join(" · ")}</span><${Marks} payment=${payment} /></button>`;
 }
 
-export function Bar({ title, children }) {
-  return html`<header class="bar"><h1>${title}</h1>${children}</header>`;
-}
-
-export const Back = ({ go, to = "Home", text = say("back") }) =>
-  html`<button class="or" onClick=${() => go(to)}>${text}</button>`;
+/** Something to read and, where that helps, a command to type. */
+export const Message = ({ text, command }) => html`<section class="screen"><div class="middle">
+  <h1 class="name">${text}</h1>${command && html`<p class="note"><code>${command}</code></p>`}</div></section>`;

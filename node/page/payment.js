@@ -20,11 +20,22 @@ export function tellApart(payments) {
 /** A name: the reader's own, else the one that the bank has verified, else the beginning of a key; with that where two have one name. */
 export function called({ name, counterparty, payee }) {
   const author = counterparty ?? payee ?? "";
+  if (!author && !name) return say("line-counter");
   return ownName(author) ?? (author && shared.has(name) ? `${name} (${author.slice(2, 6)})` : name) ?? `${author.slice(0, 10)}…`;
 }
 
 /** What is said aloud when money has come. */
 export const spoken = (sum, name) => say(name ? "say-received" : "say-received-alone", { sum, name });
+
+/** What the bank's clock shows, seconds. */
+export const bankNow = (own) => Date.now() / 1000 - (own?.clock_ahead_s ?? 0);
+
+/** When the day of a moment begins, seconds. */
+export const dayOf = (seconds) => new Date(seconds * 1000).setHours(0, 0, 0, 0) / 1000;
+
+/** What is known of a payment by now. One in parts goes by its first, which may come last. */
+export const latest = (list, payment) =>
+  list.find((it) => (payment.id ? it.id === payment.id || it.parts?.includes(payment.id) : payment.ref && it.ref === payment.ref)) ?? payment;
 
 /** Who pays and is paid; what renews a limit is nobody's payment. */
 export const isPayment = ({ kind }) => kind === "payment" || kind === "refund";
@@ -39,7 +50,7 @@ export function sureness(payment) {
   if (state === "contested" || unsure) return { marks: "!", disputed: true, text: say("contested") };
   if (state === "received") {
     const marks = by ? "●●○" : "●○○";
-    return { marks, sure: true, text: say(by ? "carried" : `received-${side}`, { name: called(payment), day: date(payment.claim_until) }) };
+    return { marks, sure: true, text: say(by ? "carried" : side === "in" && payment.kind === "refund" ? "received-back" : `received-${side}`, { name: called(payment), day: date(payment.claim_until) }) };
   }
   if (state === "signed" || state === "delivered") return { marks: "◔", text: say(`waits-${side}`) };
   return { marks: "✕", text: say("nothing"), ended: true };
@@ -63,13 +74,18 @@ export function why({ verdict, outcome, reason }) {
 export const findable = (payment) =>
   `${called(payment)} ${payment.memo} ${money(payment.amount_minor, payment.currency)} ${payment.amount_minor / 10 ** decimals(payment.currency)}`.toLowerCase();
 
-/** Earned with these payments, without what was given back: paid by the bank already, on its way there, and disputed. */
+/**
+ * Earned with these payments, without what was given back: paid by the bank already, on its way there, and disputed. With how many
+ * sales that were, and how many of them were given back, in all or in part.
+ */
 export function takings(payments) {
   const taken = payments.filter((it) => it.direction === "in" && it.kind === "payment" && !sureness(it).ended);
-  const sums = { settled: 0, waits: 0, disputed: 0, currency: taken[0]?.currency };
+  const sums = { settled: 0, waits: 0, disputed: 0, returned: 0, returns: 0, count: taken.length };
   for (const it of taken) {
     const kind = it.state === "settled" ? "settled" : sureness(it).disputed ? "disputed" : "waits";
     sums[kind] += it.amount_minor - it.returned_minor;
+    sums.returned += it.returned_minor;
+    sums.returns += Number(it.returned_minor > 0);
   }
   return sums;
 }

@@ -4,6 +4,7 @@
 import { html, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
 import { ask } from "/page/device.js";
+import { Back, Bar, Dock, Seal } from "/page/parts.js";
 import { say } from "/page/words.js";
 
 const KEPT = "people";
@@ -81,13 +82,13 @@ export function People({ go }) {
       setProblem(refused.message);
     }
   };
-  const row = (person) => html`<li class="row"><button class="who" onClick=${() => pay(person)}>${person.name}</button>
-    <button class="chip" aria-label=${say("change-name", person)} onClick=${() => go("Person", { person })}>✎</button></li>`;
-  return html`<section class="screen"><header class="bar"><h1>${say("people")}</h1></header>
+  const row = (person) => html`<li><button onClick=${() => pay(person)}><${Seal} name=${person.name} /><span class="who">${person.name}</span></button>
+    <button aria-label=${say("change-name", person)} onClick=${() => go("Person", { person })}>✎</button></li>`;
+  return html`<section class="screen"><${Bar} title=${say("people")} /><div class="body grows">
     ${all.length > 8 && html`<input type="search" aria-label=${say("name")} placeholder=${say("name")} value=${wanted} onInput=${(it) => setWanted(it.target.value)} />`}
     <${Problem} text=${problem} />
-    <ul class="list people">${shown.map(row)}</ul>
-    <button class="do" onClick=${() => go("Pay")}>${say("back")}</button></section>`;
+    <ul class="people">${shown.map(row)}</ul></div>
+    <${Dock}><${Back} go=${go} to="Pay" /></${Dock}></section>`;
 }
 
 /** Another name for somebody, or none any more. */
@@ -98,10 +99,9 @@ export function Person({ person, go }) {
     keep({ ...person, name });
     go(people().length > 0 ? "People" : "Pay");
   };
-  return html`<section class="screen"><header class="bar"><h1>${person.name}</h1></header>
+  return html`<section class="screen"><${Bar} title=${person.name} />
     <div class="middle"><label>${say("name")}<input maxlength=${NAME_MAX} value=${name} onInput=${(it) => setName(it.target.value)} /></label>
-      <p class="soft small">${say("own-name")}</p><${Problem} text=${isTaken && say("name-taken")} /></div>
-    <button class="do" disabled=${!seen(name) || isTaken} onClick=${() => change(seen(name))}>${say("save")}</button>
-    <button class="or" onClick=${() => change("")}>${say("forget")}</button>
-    <button class="or" onClick=${() => go("People")}>${say("back")}</button></section>`;
+      <p class="soft small">${say("own-name")}</p><${Problem} text=${isTaken && say("name-taken")} />
+      <button class="text" onClick=${() => change("")}>${say("forget")}</button></div>
+    <${Dock}><${Back} go=${go} to="People" /><button class="do" disabled=${!seen(name) || isTaken} onClick=${() => change(seen(name))}>${say("save")}</button></${Dock}></section>`;
 }

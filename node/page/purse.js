@@ -17,14 +17,14 @@ const lacking = async (minor) => minor - (await ask("/v1/account", {})).balance_
 export const spendable = (account, balance) =>
   account.balance_minor + Math.min(balance.left_minor, account.devices.find((it) => it.is_this)?.reserved_minor ?? 0);
 
-/** A gateway of an earlier release does not know `entries`. */
+/** A gateway of an earlier release does not know `entries`, and a refund takes none. */
 const isEarlier = ({ status, code }) => status === 422 && !code;
 
 /**
  * Has the account pay an order by `send`. What the account lacks this phone recalls from its limit, and the bank takes both together.
  * Recalling pays nobody: only the order does, once.
  */
-export async function payFromPurse(order, send) {
+export async function payFromPurse(order, send, minor = order.amount_minor) {
   let entries = [];
   for (let tries = 0; ; tries++) {
     try {
@@ -33,7 +33,7 @@ export async function payFromPurse(order, send) {
       if (tries === TRIES || !(refused.code === "funds" || (entries.length > 0 && isEarlier(refused)))) throw refused;
       // A new half of the limit may have taken the money, and be on its way here.
       if (tries > 0) await pause();
-      entries = await (isEarlier(refused) ? byLink : recall)(order.amount_minor);
+      entries = await (isEarlier(refused) ? byLink : recall)(minor);
     }
   }
 }

@@ -31,6 +31,14 @@ export async function takeBack({ request }) {
   return paid;
 }
 
+const CANCELLED = "cancelled";
+/** So many cancelled sales are remembered. */
+const CANCELLED_MAX = 100;
+
+/** The sales that somebody has cancelled. The bank's counter takes money for one until it has heard of that. */
+export const cancelled = () => JSON.parse(localStorage.getItem(CANCELLED) ?? "[]");
+export const noteCancelled = (all) => localStorage.setItem(CANCELLED, JSON.stringify(all.slice(-CANCELLED_MAX)));
+
 const WITHDRAWN = "withdrawn";
 const withdrawn = () => JSON.parse(localStorage.getItem(WITHDRAWN) ?? "[]");
 

@@ -89,3 +89,14 @@ const year = (seconds) => (new Date(seconds * 1000).getFullYear() === new Date()
 export const day = (seconds) => written(seconds, { weekday: "long", day: "numeric", month: "long", year: year(seconds) });
 export const date = (seconds) => written(seconds, { dateStyle: "long" });
 export const weekday = (seconds) => written(seconds, { weekday: "long" });
+export const seconds = (seconds) => written(seconds, { hour: "numeric", minute: "2-digit", second: "2-digit" });
+
+/** The time of something today, else its day. */
+export const shortDay = (seconds) =>
+  (new Date(seconds * 1000).toDateString() === new Date().toDateString() ? clock(seconds) : written(seconds, { day: "numeric", month: "short", year: year(seconds) }));
+
+/** How long ago something was, from seconds. */
+export function ago(seconds) {
+  const [unit, length] = [["day", 86_400], ["hour", 3600], ["minute", 60]].find(([, length]) => seconds >= length) ?? ["second", 1];
+  return format(Intl.RelativeTimeFormat).format(-Math.floor(Math.max(seconds, 0) / length), unit);
+}

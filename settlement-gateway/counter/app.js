@@ -6,7 +6,7 @@ import { Ward } from "/counter/care.js";
 import { Contacts } from "/counter/contacts.js";
 import { forget } from "/counter/data.js";
 import { Devices } from "/counter/devices.js";
-import { Join, Login, NewPassword, Other } from "/counter/door.js";
+import { ByWallet, Join, Login, NewPassword, Other } from "/counter/door.js";
 import { Home } from "/counter/home.js";
 import { Me } from "/counter/me.js";
 import { Move } from "/counter/move.js";
@@ -100,6 +100,7 @@ function App() {
   if (me && before !== undefined) return html`<${Other} name=${me.name} before=${before} goOn=${goOn} comeBack=${comeBack} />`;
   if (me) return (SCREENS[name] ?? (() => html`<${Home} me=${me} />`))({ of, month, me, spoken, left: () => { location.hash = "#/"; left(""); } });
   if (isInside()) return html`<${Screen} title=${say("bank")} back=${null}>${given({ problem })}${problem && html`<div class="actions"><${Do} onClick=${open}>${say("again")}</${Do}></div>`}</${Screen}>`;
+  if (name === "scan") return html`<${ByWallet} inside=${inside} />`;
   return name === "join" ? html`<${Join} />` : html`<${Login} why=${why} inside=${inside} spoken=${spoken} />`;
 }
 

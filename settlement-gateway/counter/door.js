@@ -1,6 +1,7 @@
 // Who is there: logging in, a password by the bank's link, and asking for an account.
 
-import { html, useState } from "/page/vendor/preact.js";
+import { html, useEffect, useState } from "/page/vendor/preact.js";
+import encodeQR from "/page/vendor/qr.js";
 import { ask, enter, hasWallet } from "/counter/api.js";
 import { Do, Field, Password, Problem, Screen } from "/counter/parts.js";
 import { logIn, Offer } from "/counter/passkeys.js";
@@ -38,11 +39,35 @@ export function Login({ why, inside, spoken }) {
     enter(await way());
     inside();
   };
-  const below = (go) => html`<${Offer}><button type="button" onClick=${() => go(by(logIn))}>${say("passkey-log-in")}</button></${Offer}><a class="button" href="#/join">${say("join")}</a>
+  const below = (go) => html`<${Offer}><button type="button" onClick=${() => go(by(logIn))}>${say("passkey-log-in")}</button></${Offer}>${!hasWallet() && html`<a class="button" href="#/scan">${say("by-wallet")}</a>`}<a class="button" href="#/join">${say("join")}</a>
     <button type="button" class="quiet" onClick=${spoken} ...${otherLanguage()} />`;
   return html`<${Door} title=${say("log-in")} back=${hasWallet() ? "/" : null} why=${why} button=${say("log-in")} send=${by(() => ask("/v1/logins", { phone, password }))} below=${below}>
     <${Phone} kind="username" value=${phone} change=${setPhone} /><${Password} kind="current-password" value=${password} change=${setPassword} />
     <p class="soft">${say("forgotten")}</p></${Door}>`;
+}
+
+/** How often the bank is asked whether a wallet has scanned the code, milliseconds. */
+const SCANNED_EVERY = 1500;
+
+/** A code that the wallet on somebody's phone scans: then this browser is logged in. */
+export function ByWallet({ inside }) {
+  const [{ token, code, problem }, setState] = useState({});
+  useEffect(() => { ask("/v1/logins/code", {}).then(setState, (refused) => setState({ problem: told(refused) })); }, []);
+  useEffect(() => {
+    const look = async () => {
+      const answer = await fetch("/v1/me", { headers: { authorization: `Bearer ${token}` }, cache: "no-store" }).catch(() => null);
+      if (!answer?.ok) return;
+      enter({ token });
+      location.hash = "#/";
+      inside();
+    };
+    const timer = token && setInterval(() => document.hidden || look(), SCANNED_EVERY);
+    return () => clearInterval(timer);
+  }, [token]);
+  const rows = code && encodeQR(code, "raw", { border: 4 });
+  const dark = rows?.flatMap((row, y) => row.map((is, x) => (is ? `M${x} ${y}h1v1h-1z` : ""))).join("");
+  return html`<${Screen} title=${say("by-wallet")}><p>${say("by-wallet-how")}</p><${Problem} text=${problem} />
+    ${rows && html`<svg class="login-code" viewBox="0 0 ${rows.length} ${rows.length}" shape-rendering="crispEdges" role="img" aria-label=${say("by-wallet")}><path d=${dark} /></svg>`}</${Screen}>`;
 }
 
 /** For whoever comes back to a tab after somebody else has logged in: whose money it is about is said before any is shown. */

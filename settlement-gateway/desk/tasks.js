@@ -25,6 +25,7 @@ export function useTasks(me) {
   const guests = useData(at(["invitations"]), EVERY_MS);
   const limits = useData(at(["limits"], { limit: MOST }), EVERY_MS);
   const reviews = useData(at(["cases"]), EVERY_MS);
+  const closed = useData(at(["closed-accounts"]), EVERY_MS).data?.accounts;
   return [
     { name: "applications", screen: "applications", href: to(["applications"]), count: holders.data?.holders.length },
     { name: "guests", screen: "invitations", href: to(["invitations"]), count: guests.data?.invitations.filter(isGuest).length },
@@ -32,5 +33,6 @@ export function useTasks(me) {
     { name: "unclear", screen: "deeds", href: to(["deeds"], { state: "unclear" }), count: unclear.data?.deeds.length },
     { name: "limits", screen: "limits", href: to(["limits"]), count: limits.data?.limits.filter(asks).length },
     { name: "reviews", screen: "reviews", href: to(["reviews"]), count: reviews.data?.cases.filter(isDue).length },
+    { name: "closed", screen: "customers", href: to(["customers", closed?.[0]?.account ?? ""]), count: closed?.length },
   ];
 }

@@ -68,6 +68,8 @@ pub(crate) fn router(people: Arc<People>) -> Router {
         .route("/v1/join", post(join::join))
         .route("/v1/account", post(account::account))
         .route("/v1/account/payments", post(account::payments))
+        .route("/v1/account/requests", post(account::requests))
+        .route("/v1/account/login", post(counter::logins::by_code))
         .route("/v1/account/lost", post(account::lost))
         .route("/v1/account/contacts", post(account::contacts))
         .route("/v1/account/withdrawn", post(account::withdrawn))

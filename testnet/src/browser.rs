@@ -348,7 +348,9 @@ impl Drop for Window<'_> {
 /// Whether a page had put something else in an element's place.
 fn is_gone(error: &anyhow::Error) -> bool {
     let said = error.to_string();
-    ["stale element", "element not interactable"].iter().any(|it| said.contains(it))
+    ["stale element", "element not interactable", "click intercepted"]
+        .iter()
+        .any(|it| said.contains(it))
 }
 
 /// A text as XPath has it.

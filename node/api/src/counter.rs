@@ -47,6 +47,16 @@ pub struct NewPassword {
     pub password: String,
 }
 
+/// A login that begins when a wallet has scanned its code.
+#[derive(Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
+pub struct LoginCode {
+    /// As [`Login::token`], from then on. It stays with whoever has asked.
+    pub token: String,
+    /// What is shown to the wallet. Nobody logs in by it.
+    pub code: String,
+}
+
 /// That somebody has logged in.
 #[derive(Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
@@ -143,6 +153,15 @@ pub struct Pay {
     pub memo: Option<String>,
     /// What a device of the payer has recalled for it (`POST /v1/recall` there): the bank takes these entries first, and pays
     /// before a new limit can take the money. They are no part of what a key stands for.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub entries: Vec<String>,
+}
+
+/// Pays what somebody has asked for.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
+pub struct Accept {
+    /// As [`Pay::entries`].
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub entries: Vec<String>,
 }

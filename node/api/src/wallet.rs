@@ -10,6 +10,9 @@ use serde::{Deserialize, Serialize};
 pub struct Balance {
     /// The currency of the account; none before the bank has enrolled the device.
     pub currency: Option<String>,
+    /// What the bank calls its owner, if payees read that.
+    #[serde(default)]
+    pub name: Option<String>,
     /// The newest grant in force.
     pub serial: Option<u16>,
     /// How much all grants in force allow together.
@@ -18,6 +21,9 @@ pub struct Balance {
     pub left_minor: u64,
     /// What one payment may be now.
     pub can_pay_now_minor: u64,
+    /// The same where the payee takes parts.
+    #[serde(default)]
+    pub can_pay_in_parts_minor: u64,
     /// Until when payees accept.
     pub expiry: Option<u64>,
     /// The grants in force, the older first.
@@ -74,8 +80,11 @@ pub struct History {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 pub struct Payment {
-    /// The entry.
+    /// The entry; the first one, if it has several.
     pub id: String,
+    /// All of its entries, if it has several. Its sums are those of all, and it is as far as the last of them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub parts: Vec<String>,
     /// `out` or `in`.
     pub direction: String,
     /// `payment` or `refund`; `grant request`, `close` and `recall` pay nobody.
@@ -216,6 +225,9 @@ pub struct Asked {
     /// Whether many may pay it: a code on the wall. Those of earlier versions do not say so.
     #[serde(default)]
     pub standing: bool,
+    /// Whether its payee takes parts.
+    #[serde(default)]
+    pub takes_parts: bool,
 }
 
 /// `POST /v1/requests/withdraw`: takes back a request that nobody has paid.

@@ -24,6 +24,7 @@ export const brought = (() => {
 /** Nobody has this page on a table. */
 export const table = null;
 export const shows = () => {};
+export const looks = () => {};
 
 /** A thread says something as soon as it runs, milliseconds. */
 const ALIVE_WITHIN = 10_000;

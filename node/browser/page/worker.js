@@ -14,6 +14,8 @@ const SILENCE = 80_000;
 const KNOCK_EVERY = 2_000;
 /** After so long without an answer the bank is not reached, milliseconds: a bad network may be silent for ever. */
 const PATIENCE = 20_000;
+/** No disk takes so many in a millisecond. */
+const FLUSHES = 500;
 
 const text = new TextEncoder();
 const hex = (bytes) => Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
@@ -103,6 +105,19 @@ function readFile(disk) {
   return bytes;
 }
 
+/**
+ * Whether the files seem to be in memory, as in a private window of Chrome, which does not say so: a flush takes no time there. Other
+ * browsers have no files at all in theirs.
+ */
+function isInMemory() {
+  const isInstant = () => {
+    const ends = performance.now() + 1;
+    for (let flushes = 0; flushes < FLUSHES && performance.now() < ends; flushes++) disks[0].flush();
+    return performance.now() < ends;
+  };
+  return "userAgentData" in navigator && [1, 2, 3].some(isInstant);
+}
+
 async function open() {
   if (!navigator.storage?.getDirectory) return { state: "no-disk" };
   const code = WebAssembly.instantiateStreaming(fetch("/page/hundi.wasm"));
@@ -117,7 +132,7 @@ async function open() {
   both.set(first);
   both.set(second, first.length);
   const { refused } = tell({ open: { first: first.length } }, both);
-  return refused ? { state: "damaged", detail: refused.detail } : { state: "open" };
+  return refused ? { state: "damaged", detail: refused.detail } : { state: "open", isPrivate: !phone().has_keys && isInMemory() };
 }
 
 const phone = () => tell({ ask: { path: "/v1/phone" } }).answer;
@@ -151,8 +166,8 @@ async function logIn() {
   return askBank("/v1/logins/device", { author, at, signature });
 }
 
-/** Pays at the counter: once, however often it is asked with one key. */
-const payAtCounter = ({ token, key, order }) => askBank("/v1/payments", order, { authorization: `Bearer ${token}`, "idempotency-key": key });
+/** Has the counter do something: once, however often it is asked with one key. */
+const atCounter = ({ path, token, key, order }) => askBank(path, order, { authorization: `Bearer ${token}`, ...(key && { "idempotency-key": key }) });
 
 /** Calls the bank, and calls again whenever the line is gone. */
 function connect() {
@@ -203,7 +218,7 @@ async function answer({ path, body }) {
   }
   if (path === "/v1/join") return { answer: await join(body.invitation) };
   if (path === "/v1/logins/device") return { answer: await logIn() };
-  if (path === "/v1/counter/payments") return { answer: await payAtCounter(body) };
+  if (path === "/v1/counter") return { answer: await atCounter(body) };
   const { answer, refused } = tell({ ask: { path, body } });
   return { answer, refused };
 }

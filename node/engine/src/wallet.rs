@@ -15,6 +15,7 @@ mod held;
 mod judge;
 mod load;
 mod offer;
+mod parts;
 mod pay;
 mod query;
 mod recall;
@@ -51,6 +52,7 @@ use hundi_ledger::replica::Key;
 use hundi_ledger::seal::shared::SharedSecrets;
 use hundi_ledger::seal::{ContentKey, Opened, SealingSecret};
 use hundi_ledger::sign::SecretKey;
+use parts::Sale;
 use record::{OpenRequest, Record};
 
 /// The secrets of one author. They enter once and appear in no input, output or stored state.
@@ -107,6 +109,9 @@ pub(crate) struct Wallet {
     /// Records that bank time has outrun without an outcome.
     lapsed: BTreeSet<Hash>,
     requests: BTreeMap<RequestId, OpenRequest>,
+    /// Entries that are parts of a larger payment, and the same by payment.
+    parts: BTreeMap<Hash, Sale>,
+    sales: BTreeMap<Sale, BTreeSet<Hash>>,
     waiting: BTreeMap<Hash, Waiting>,
     /// When all of that was judged last.
     judged_ms: u64,
@@ -139,6 +144,8 @@ impl Wallet {
             unanswered: BTreeMap::new(),
             lapsed: BTreeSet::new(),
             requests: BTreeMap::new(),
+            parts: BTreeMap::new(),
+            sales: BTreeMap::new(),
             waiting: BTreeMap::new(),
             judged_ms: 0,
             receipts: BTreeSet::new(),
@@ -203,7 +210,7 @@ impl Wallet {
     /// What the refunds of a payment return, one of them not counted.
     fn returned_besides(&self, payment: &Hash, refund: Option<&Hash>) -> Amount {
         let others = self.refunds_of(payment).filter(|it| Some(&it.id) != refund);
-        others.fold(Amount::ZERO, |sum, it| sum.add(it.sum).unwrap_or(Amount::MAX))
+        parts::sum(others.map(|it| it.sum))
     }
 
     /// Takes a record into the indices, new or changed.

@@ -1,6 +1,7 @@
 //! Payments that go from screen to camera. The engine takes what was read as if it had come on a link between the two.
 
 use crate::Refusal;
+use crate::parts::whole;
 use crate::wallet::parse_id;
 use hundi_api::codes::{Codes, Heard};
 use hundi_engine::Engine;
@@ -97,7 +98,7 @@ impl Hearing {
                 now.into_iter().find(|payment| !is_unanswered(payment))
             }
         };
-        let payment = known.map(|payment| payment.id.to_string());
+        let payment = known.map(|payment| whole(engine, shelf, payment).id.to_string());
         Heard { payment, read: self.read, of: self.of }
     }
 }

@@ -10,6 +10,7 @@ pub mod duration;
 pub mod link;
 pub mod money;
 pub mod origin;
+mod parts;
 pub mod pasted;
 mod reason;
 pub mod routes;

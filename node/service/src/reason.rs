@@ -13,6 +13,7 @@ use hundi_ledger::request::{ParseRequestError, PaymentRequest};
 /// Why it stands where it stands; nothing where its state says it all.
 pub(crate) fn reason(view: &PaymentView) -> Option<String> {
     let decided = match view.state {
+        PaymentState::Delivered if view.lacks_part => Some("a part of it has not arrived yet"),
         PaymentState::Settled => return None,
         PaymentState::Refused => view.verdict.and_then(refused),
         PaymentState::Signed | PaymentState::Delivered | PaymentState::Received

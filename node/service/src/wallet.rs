@@ -2,6 +2,7 @@
 
 use crate::Refusal;
 use crate::money::in_major_units;
+use crate::parts::whole;
 use crate::pasted;
 use crate::reason::{code, not_paid, not_read, reason};
 use data_encoding::HEXLOWER;
@@ -70,10 +71,12 @@ pub fn balance(engine: &Engine, shelf: &dyn Shelf, now: u32) -> Result<Balance, 
     };
     Ok(Balance {
         currency: balance.currency.map(|currency| currency.code()),
+        name: engine.own_author().and_then(|own| engine.name_of(&own, shelf)),
         serial: balance.grant.map(|grant| grant.serial.0),
         granted_minor: sum(|grant| grant.limit),
         left_minor: sum(|grant| grant.left),
         can_pay_now_minor: grants.iter().map(|grant| grant.cap.minor()).max().unwrap_or(0),
+        can_pay_in_parts_minor: balance.in_parts.minor(),
         expiry: grants.iter().map(|grant| grant.expiry.into()).max(),
         grants: grants.iter().map(shown).collect(),
         asked_minor: balance.asked.map(Amount::minor),
@@ -89,7 +92,9 @@ pub fn balance(engine: &Engine, shelf: &dyn Shelf, now: u32) -> Result<Balance, 
 
 /// `GET /v1/history`.
 pub fn history(engine: &Engine, shelf: &dyn Shelf) -> History {
-    History { payments: engine.history(shelf).iter().map(row).collect(), next: None }
+    let firsts = engine.history(shelf).into_iter();
+    let firsts = firsts.filter(|it| it.parts.first().is_none_or(|first| *first == it.id));
+    History { payments: firsts.map(|it| row(&whole(engine, shelf, it))).collect(), next: None }
 }
 
 /// `GET /v1/payments/ID`.
@@ -125,6 +130,7 @@ pub fn read_request(engine: &Engine, shelf: &dyn Shelf, body: &Link) -> Result<A
         paid: paid.map(|id| id.to_string()),
         is_own: engine.own_author() == Some(asked.payee),
         standing: asked.request.is_standing(),
+        takes_parts: asked.takes_parts(),
     })
 }
 
@@ -161,7 +167,8 @@ pub fn withdraw(body: &Withdraw) -> Result<Order<Withdrawn>, Refusal> {
     let request = pasted::parse(&body.request).map_err(|error| {
         Refusal::input(format!("{:?} is not the id of a request: {error}", body.request))
     })?;
-    Ok(Order::new(ask::Withdraw { request }, |paid, _, _| {
+    Ok(Order::new(ask::Withdraw { request }, |paid, engine, shelf| {
+        let paid = paid.map(|id| find(engine, shelf, id).map_or(id, |payment| payment.id));
         Ok(Withdrawn { paid: paid.map(|id| id.to_string()) })
     }))
 }
@@ -297,13 +304,14 @@ fn payments_of(engine: &Engine, shelf: &dyn Shelf, request: RequestId) -> Vec<Ha
         view.outgoing
             && matches!(view.purpose, Purpose::Payment { request: of, .. } if of == request)
     };
-    engine.history(shelf).iter().filter(is_it).map(|view| view.id).collect()
+    let first = |view: &PaymentView| view.parts.first().copied().unwrap_or(view.id);
+    engine.history(shelf).iter().filter(is_it).map(first).collect()
 }
 
 fn find(engine: &Engine, shelf: &dyn Shelf, id: Hash) -> Result<PaymentView, Refusal> {
     let missing =
         || Refusal::missing(format!("this device knows no payment {id}: see its history"));
-    engine.payment(&id, shelf).ok_or_else(missing)
+    engine.payment(&id, shelf).map(|it| whole(engine, shelf, it)).ok_or_else(missing)
 }
 
 /// One payment as a row of the history.
@@ -315,6 +323,7 @@ fn row(view: &PaymentView) -> Payment {
     };
     Payment {
         id: view.id.to_string(),
+        parts: view.parts.iter().map(Hash::to_string).collect(),
         direction: if view.outgoing { "out" } else { "in" }.to_owned(),
         kind: kind(view).to_owned(),
         state: view.state.word().to_owned(),

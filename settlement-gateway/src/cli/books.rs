@@ -11,6 +11,7 @@ use hundi_gateway::keys;
 use hundi_gateway::rebuild::left_behind;
 use hundi_gateway::store::postgres::Postgres;
 use hundi_gateway::store::{self, Place, StoreError};
+use hundi_gateway::wire::accounts::{Account, Accounts};
 use hundi_gateway::wire::books::{Audit, Books};
 use hundi_gateway::wire::entries::Submitted;
 use hundi_gateway::wire::status::{Fault, FaultRecord, Resume, Status};
@@ -249,6 +250,11 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
     }
     for (store, why) in &status.writes_refused {
         add("REFUSED   ", &format!("{store} takes no writes: {why}"));
+    }
+    // A gateway of an earlier release does not say.
+    let closed = client.get("/v1/closed-accounts").map_or(Vec::new(), |it: Accounts| it.accounts);
+    for Account { name, account, .. } in closed {
+        add("closed    ", &format!("{name} ({account}) holds money that came later: pay it out"));
     }
     if status.stopped {
         let until = status.known_until.map(show_moment);

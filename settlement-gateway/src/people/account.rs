@@ -6,7 +6,7 @@ use crate::problem::{Body, Problem, query};
 use crate::register::{Register, invitation};
 use crate::service::books::held;
 use crate::service::customer::contacts::CONTACTS_MAX;
-use crate::service::customer::devices;
+use crate::service::customer::{devices, requests};
 use crate::service::grants::stop_lost;
 use crate::service::moved::{Known, moved};
 use crate::service::{accounts, parse, payments, sales};
@@ -16,6 +16,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use hundi_api::Done;
+use hundi_api::counter::Requests;
 use hundi_api::people::{Account, Contact, Contacts, Question};
 use hundi_journal::account::{Account as Book, CustomerId};
 use hundi_ledger::ask::Asking;
@@ -81,6 +82,15 @@ pub(super) async fn payments(
     let wanted = query(question.about.unwrap_or_default().as_bytes())?;
     let currency = row(&people, customer).await?.currency;
     payments::own(&people.app, (customer, currency), wanted).await.map(Json)
+}
+
+/// Who asks the account for money.
+pub(super) async fn requests(
+    State(people): Here,
+    Body(question): Body<Question>,
+) -> Result<Json<Requests>, Problem> {
+    let (_, customer) = asks(&people, &question).await?;
+    requests::waiting(&people.app, customer).await.map(Json)
 }
 
 async fn row(people: &People, customer: CustomerId) -> Result<AccountRow, Problem> {

@@ -1,7 +1,7 @@
 //! The door of the bank's counter for its customers: whoever has logged in, by a device or by phone number and password, asks what
 //! [`crate::service::customer`] offers. Who somebody is comes from the login, never from the body.
 
-mod logins;
+pub(super) mod logins;
 
 use super::{Here, People};
 use crate::passkeys::{self, Door, Passkeys};
@@ -29,6 +29,7 @@ pub(super) fn router(people: &Arc<People>) -> Router<Arc<People>> {
         .post("/v1/customers", "Ask the bank for an account.", logins::apply)
         .post("/v1/logins", "Log in with phone number and password.", logins::by_phone)
         .post("/v1/logins/device", "Log in with the key of a device.", logins::by_device)
+        .post("/v1/logins/code", "Get a code that a wallet logs in by.", logins::code)
         .get("/v1/logins/passkey", "Where passkeys are good.", passkeys::site::<People>)
         .post("/v1/logins/passkey", "Log in by a passkey.", logins::by_passkey)
         .post("/v1/logins/passkey/challenge", "Ask for a passkey.", passkeys::ask::<People>)

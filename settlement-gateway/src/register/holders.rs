@@ -1,9 +1,10 @@
 //! People who hold accounts and log in by a phone number: who they are, how well the bank knows them, and what they hold.
 
 use super::Register;
+use super::drawers::Drawer;
 use super::rows::{Asked, Columns};
 use super::sql::{Table, Whole};
-use super::{attempts, guardians, rules};
+use super::{attempts, guardians, if_migrated, rules};
 use crate::store::{AccountRow, StoreError};
 use hundi_journal::account::CustomerId;
 use hundi_node::money::plain_digit;
@@ -89,6 +90,8 @@ const SHUT: &str = "INSERT INTO shut_account (customer) SELECT customer FROM hel
 const IS_SHUT: &str = "SELECT customer FROM shut_account WHERE customer = $1";
 const OPEN: &str = "DELETE FROM shut_account WHERE customer = $1";
 const RELEASE: &str = "DELETE FROM held_account WHERE customer = $1 AND holder = $2";
+/// In which order somebody has got accounts; earlier releases did not note it.
+const PLACES: Drawer<([u8; 16], usize)> = Drawer::of("held");
 /// The first account has its holder's number.
 const HELD: &str = "SELECT customer FROM held_account WHERE holder = $1 \
      ORDER BY CASE WHEN customer = holder THEN 0 ELSE 1 END, customer";
@@ -393,6 +396,8 @@ pub(crate) fn hold(
     holder: &[u8; 16],
     customer: &CustomerId,
 ) -> Result<(), StoreError> {
+    let (id, place) = ([*holder, customer.0].concat(), PLACES.about(register, holder)?.len() + 1);
+    if_migrated(PLACES.add(register, &id, Some(*holder), (customer.0, place)).map(drop))?;
     let row: Asked = (HOLD, vec![customer.0.into(), (*holder).into()]);
     register.change(&[row, (OPEN, vec![customer.0.into()])]).map(drop)
 }
@@ -408,8 +413,13 @@ pub(crate) fn release(
 
 /// The accounts of somebody, the first one first.
 pub(crate) fn held(register: &dyn Register, id: &[u8; 16]) -> Result<Vec<CustomerId>, StoreError> {
-    let found = register.select(&(HELD, vec![(*id).into()]))?;
-    Ok(found.into_iter().filter_map(|mut row| row.bytes().map(CustomerId)).collect())
+    let found = register.select(&(HELD, vec![(*id).into()]))?.into_iter();
+    let mut held: Vec<_> = found.filter_map(|mut row| row.bytes().map(CustomerId)).collect();
+    if held.len() > 1 {
+        let places: BTreeMap<_, _> = PLACES.about(register, id)?.into_iter().collect();
+        held.sort_by_key(|customer| (customer.0 != *id, places.get(&customer.0)));
+    }
+    Ok(held)
 }
 
 /// Who holds an account, if somebody logs in by it.

@@ -1,7 +1,7 @@
 //! Accounts of customers: opening, funding, showing. Names come from an erasable table.
 
 use super::books::held;
-use super::command::{Call, Command, change, find as search};
+use super::command::{Call, Command, change, find as search, read};
 use super::history::{At, balance_at};
 use super::{Service, amount, cash, parse, parse_author, transfers};
 use crate::limits::ACCOUNT_NAME_BYTES_MAX;
@@ -31,6 +31,7 @@ pub(super) fn commands() -> Vec<Command> {
     vec![
         search("/v1/accounts", "All accounts.", list),
         change(Support, "/v1/accounts", "Open an account.", open),
+        read("/v1/closed-accounts", "Closed accounts that hold money.", closed_with_money),
         search("/v1/accounts/{id}", "An account.", show),
         change(Reviewer, "/v1/accounts/{id}/fund", "Put money on an account.", fund),
         change(Reviewer, "/v1/accounts/{id}/links", "Note that two customers are linked.", link),
@@ -280,6 +281,22 @@ async fn list(Call { app, .. }: Call, which: Which) -> Result<Accounts, Problem>
         Ok(shown.into_iter().map(noted).collect::<Vec<_>>())
     });
     Ok(Accounts { accounts: noted.await?, next })
+}
+
+/// What was paid without a network may reach the bank after its payee has closed the account: somebody has to pay it out.
+async fn closed_with_money(Call { app, .. }: Call) -> Result<Accounts, Problem> {
+    let closed = app.registered(|register| notes::all_closed(register)).await?;
+    let holding = app.bank.ask(move |bank| {
+        let holds = |customer| bank.books().balances(Held::Customer(customer)).any(|it| it.1 != 0);
+        closed.into_iter().filter(|(customer, _)| holds(*customer)).collect::<Vec<_>>()
+    });
+    let mut accounts = Vec::new();
+    for (customer, closed) in holding.await? {
+        let row = app.registered(move |register| register.account(&customer)).await?;
+        let shown = app.bank.ask(move |bank| row.map(|row| render(bank, &customer, &row))).await?;
+        accounts.extend(shown.map(|shown| Account { closed: Some(closed), ..shown }));
+    }
+    Ok(Accounts { accounts, next: None })
 }
 
 /// The customers of devices whose number has this in it. Other texts than numbers cost nothing.

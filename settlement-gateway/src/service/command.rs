@@ -226,6 +226,11 @@ impl<By: Caller> Command<By> {
         Self { role, is_change: true, ..self }
     }
 
+    /// The same, which takes an empty body, too, and says so.
+    pub(super) fn or_nothing(self, told: Told) -> Self {
+        Self { takes: Takes::JsonOrNothing, told, ..self }
+    }
+
     /// Has it done. Whether somebody may was asked before.
     pub(crate) async fn answer(
         &self,
@@ -260,11 +265,6 @@ impl Command {
     /// The same, which the staff asks for without a deed.
     pub(super) fn directly(self) -> Self {
         Self { is_direct: true, ..self }
-    }
-
-    /// The same, which takes an empty body, too, and says so.
-    pub(super) fn or_nothing(self, told: Told) -> Self {
-        Self { takes: Takes::JsonOrNothing, told, ..self }
     }
 
     /// The same, with some bodies for reviewers only.

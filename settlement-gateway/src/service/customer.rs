@@ -10,7 +10,7 @@ pub(crate) mod memory;
 mod payees;
 mod payments;
 mod refunds;
-mod requests;
+pub(crate) mod requests;
 mod rules;
 
 use super::command::{self, Caller};
@@ -51,6 +51,15 @@ type Command = command::Command<Me>;
 /// How tokens of those begin who have shown more than a device. The bank knows only whole tokens: nobody gives one another
 /// beginning.
 pub(crate) const OF_OWNER: &str = "owner-";
+
+/// The same of logins that begin when a wallet scans their code.
+pub(crate) const SCANNED: &str = "scanned-";
+
+/// What the register knows such a login by. The code is the hash of its token, and the wallet chooses it: no code leads to the
+/// hash of a token that begins otherwise.
+pub(crate) fn scanned(code: &Hash) -> Hash {
+    Hash::from_bytes(blake3::derive_key("hundi 2026 login by a scanned code", code.as_bytes()))
+}
 
 /// Which customers may ask for something.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -155,7 +164,8 @@ pub(crate) async fn logged_in(app: &Service, token: Option<&str>) -> Result<Me, 
     let unknown = || Problem::unauthorised("log in again").because("no-login");
     let token = token.ok_or_else(unknown)?;
     let is_owner = token.starts_with(OF_OWNER);
-    let token = *blake3::hash(token.as_bytes()).as_bytes();
+    let hash = blake3::hash(token.as_bytes());
+    let token = *if token.starts_with(SCANNED) { scanned(&hash) } else { hash }.as_bytes();
     let changes = app.desk.changes_of_logins();
     if let Some((known, customer)) = app.counter.logins.get(&token)
         && known == changes

@@ -73,17 +73,17 @@ pub(super) async fn check(app: &Service, asked: &PaymentRequest) -> Result<(), P
         Some(bank.payments(customer, u64::MAX))
     });
     let (payments, since) = (payments.await?, now().saturating_sub(SALE_SECONDS));
-    let is_answer = move |paid: Payment| {
-        let is_it =
-            paid.entry.opened == Some(Opened::Payment { payee, request }) && paid.sum() >= sum;
+    let is_answer = move |paid: &Payment| {
         let is_nothing = matches!(paid.entry.standing, Standing::Decided(outcome)
             if !matches!(outcome, Outcome::Settled | Outcome::Contested));
-        is_it && !is_nothing
+        paid.entry.opened == Some(Opened::Payment { payee, request }) && !is_nothing
     };
     let is_paid = app.stored(move |journal| {
         let latest = payments.into_iter().flatten().take(PAYMENTS_MAX);
-        let is_paid = latest.take_while(|it| it.at >= since).any(is_answer);
-        journal.sound().map(|()| is_paid)
+        // A phone may have paid it in parts.
+        let parts = latest.take_while(|it| it.at >= since).filter(is_answer);
+        let paid = parts.map(|it| it.sum().minor()).reduce(u64::saturating_add);
+        journal.sound().map(|()| paid >= Some(sum.minor()))
     });
     if is_paid.await? { Err(sold(asked)) } else { Ok(()) }
 }

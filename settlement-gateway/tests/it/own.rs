@@ -157,3 +157,26 @@ async fn rules_and_payments_at_once_lose_nothing_and_move_nothing_twice() {
     asked.await;
     gateway.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_phone_number_is_paid_on_the_account_that_its_owner_got_first() {
+    let dir = tempfile::tempdir().unwrap();
+    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
+    let asked = gateway.with(move |bank| {
+        let phones = ["+91 98765 43210", "+91 98765 43211"];
+        let (asha, _) = customer(bank, &people, "Asha", phones[0], 0);
+        let (ravi, rupees) = customer(bank, &people, "Ravi", phones[1], 0);
+        // Their numbers are random.
+        let dollars: Vec<String> = (0..6).map(|_| second(bank, "Ravi", phones[1], "USD")).collect();
+        let from = second(bank, "Asha", phones[0], "USD");
+        bank.ok(&format!("/v1/accounts/{from}/fund"), &json!({ "amount_minor": 100 }));
+        let order = json!({ "from": from, "to": phones[1], "amount_minor": 100 });
+        assert_eq!(asha.move_by("a", "/v1/payments", &order).1["to"], dollars[0]);
+        let own = ravi.read("/v1/accounts");
+        let own =
+            own["accounts"].as_array().unwrap().iter().map(|it| it["account"].as_str().unwrap());
+        assert!(own.eq([&rupees].into_iter().chain(&dollars)));
+    });
+    asked.await;
+    gateway.stop().await;
+}

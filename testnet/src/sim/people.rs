@@ -29,6 +29,8 @@ pub(super) enum Wish {
 
 /// Minor units that a person can ask for at once.
 const ASKED_MAX: u64 = 300;
+/// One sale in so many costs all that its payer can pay.
+const ALL_ONE_IN: u64 = 8;
 /// Minor units of every grant.
 pub(super) const LIMIT: u64 = 10_000;
 
@@ -53,14 +55,27 @@ impl World {
         if !self.node(node).device.is_up() || self.node(node).device.has_failed() {
             return;
         }
-        match self.people.below(100) {
-            0..=5 => self.refund_something(node),
-            6..=7 => self.command(node, Command::Close(ask::Close), Wish::Else),
+        match (self.people.below(100), self.purse(node)) {
+            (0..=5, _) => self.refund_something(node),
+            (6..=7, _) => self.command(node, Command::Close(ask::Close), Wish::Else),
+            // As for an order that never reaches the bank.
+            (8..=9, Some(amount)) => {
+                self.command(node, Command::Recall(ask::Recall { amount }), Wish::Else);
+            }
             _ => {
                 self.renew_if_needed(node);
                 self.ask_somebody(node);
             }
         }
+    }
+
+    /// All that somebody can pay now, if that takes both halves of a limit.
+    fn purse(&self, node: u32) -> Option<Amount> {
+        let device = &self.nodes[node as usize].device;
+        let now = u32::try_from(device.clock.shows(self.now_ms()) / 1000).ok()?;
+        let balance = device.engine.as_ref()?.balance(now, &device.disk)?;
+        let is_more = balance.grants.iter().all(|grant| grant.cap < balance.in_parts);
+        (balance.grants.len() > 1 && is_more).then_some(balance.in_parts)
     }
 
     fn ask_somebody(&mut self, node: u32) {
@@ -81,7 +96,9 @@ impl World {
 
     /// A payee makes a request, to show it to a payer.
     pub(super) fn ask_for_money(&mut self, node: u32, payer: u32) {
-        let amount = Amount::new(self.people.between(1, ASKED_MAX)).ok();
+        let minor = self.people.between(1, ASKED_MAX);
+        let all = self.purse(payer).filter(|_| minor.is_multiple_of(ALL_ONE_IN));
+        let amount = all.or(Amount::new(minor).ok());
         let command = Command::Request(ask::Request {
             currency: None,
             amount,
@@ -135,6 +152,7 @@ impl World {
             (Wish::Pay { payee, .. }, Answer::Pay(Ok(id))) => self.told_paid(node, payee, id),
             (Wish::Tell(sent), Answer::Tell(Some(times))) => self.has_told(times, sent),
             (Wish::Pay { .. }, Answer::Pay(Err(_))) => self.counters.held_back += 1,
+            (_, Answer::Recall(Ok(_))) => self.counters.recalls += 1,
             _ => {}
         }
     }

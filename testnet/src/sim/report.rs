@@ -7,6 +7,10 @@ use serde::Serialize;
 pub struct Counters {
     /// Payments whose payers were told that they are signed.
     pub payments: u64,
+    /// Those of honest payers among them that took several entries.
+    pub in_parts: u64,
+    /// Times that somebody had all of a limit go back to the account.
+    pub recalls: u64,
     /// Payments of honest payers that honest payees accepted.
     pub accepted: u64,
     /// Entries settled by a bank.
@@ -51,6 +55,8 @@ impl Counters {
     /// Adds what happened in another run.
     pub fn add(&mut self, other: &Self) {
         self.payments += other.payments;
+        self.in_parts += other.in_parts;
+        self.recalls += other.recalls;
         self.accepted += other.accepted;
         self.settled += other.settled;
         self.held_back += other.held_back;

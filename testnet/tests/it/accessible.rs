@@ -22,6 +22,8 @@ impl Judge {
     /// Panics with what is wrong on the screen that is shown.
     pub(crate) fn look(&self, window: &Window<'_>, screen: &str) {
         window.run(&self.0).unwrap();
+        // What is on its way in is judged when it has landed.
+        window.run("document.getAnimations().forEach((it) => it.cancel())").unwrap();
         let rules = json!({ "resultTypes": ["violations"] });
         let script = format!(
             "return axe.run(document, {rules}).then(({{ violations }}) => violations.map((it) =>
@@ -102,16 +104,28 @@ fn axe_finds_nothing_on_any_screen() {
         judge.look(&ravi, "received");
         asha.sees("●●●").unwrap();
         judge.look(&asha, "paid");
+        asha.press("Done").unwrap();
+        judge.look(&asha, "a customer's first screen");
         asha.press("All payments").unwrap();
         judge.look(&asha, "history");
         asha.press("Back").unwrap();
         asha.press("until").unwrap();
         judge.look(&asha, "limit");
+        asha.press("Lock").unwrap();
+        judge.look(&asha, "lock");
+        asha.press("Back").unwrap();
         asha.press("Your account").unwrap();
         asha.sees("Open it at your bank").unwrap();
         judge.look(&asha, "account");
         asha.press("Back").unwrap();
         ravi.press("Next customer").unwrap();
+        let screens = [("today", "evening"), ("All payments", "sales"), ("lunch", "a payment")];
+        for (button, screen) in screens.into_iter().chain([("Give it back", "refund")]) {
+            ravi.press(button).unwrap();
+            judge.look(&ravi, screen);
+        }
+        ravi.press("Not now").unwrap();
+        ravi.press("Done").unwrap();
         ask(&ravi, "2000", "rice", &code);
         asha.press("Pay somebody").unwrap();
         asha.write("input[type=file]", code.to_str().unwrap()).unwrap();
@@ -134,7 +148,6 @@ fn axe_finds_nothing_on_any_screen() {
         judge.look(&asha, "confirm the code on a wall");
         asha.write("input[inputmode]", "5").unwrap();
         asha.press("Pay ₹5").unwrap();
-        // Whoever leaves before the answer has a note above the keypad, which moves all buttons when it goes.
         asha.sees("●●●").unwrap();
         asha.press("Done").unwrap();
         asha.press("Pay somebody").unwrap();

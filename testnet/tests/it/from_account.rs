@@ -164,6 +164,21 @@ fn what_is_above_the_limit_is_paid_from_the_account() {
     asha.press("Look at the payment").unwrap();
     asha.sees("They have it now").unwrap();
     assert_eq!([held(&bank, shop), held(&bank, "Asha")], [700_000, 300_000]);
+
+    // The bank cannot know of a sale that is cancelled without a network: the shop is told, and gives the money back.
+    asha.press("Done").unwrap();
+    road.close();
+    ask(&ravi, "1500", "rice", &code);
+    ravi.press("Cancel").unwrap();
+    scan(&asha, &code);
+    asha.press("Pay ₹1,500 from your account").unwrap();
+    asha.sees("●●●").unwrap();
+    road.reopen();
+    ravi.sees("Asha has paid ₹1,500 for a sale that you cancelled").unwrap();
+    for button in ["Look", "Give it back", "Give ₹1,500 back", "Done"] {
+        ravi.press(button).unwrap();
+    }
+    assert_eq!([held(&bank, shop), held(&bank, "Asha")], [700_000, 300_000]);
 }
 
 /// Asks as often as answers are lost, unless the bank has told it by itself.

@@ -107,6 +107,7 @@ fn two_people_pay_each_other_by_code() {
     for window in [&asha, &ravi] {
         window.sees("●●●").unwrap();
     }
+    asha.press("Done").unwrap();
     asha.press("All payments").unwrap();
     asha.sees("chai").unwrap();
     keep(&asha, "history");
@@ -114,12 +115,12 @@ fn two_people_pay_each_other_by_code() {
     asha.sees("No payment matches").unwrap();
     asha.press("Back").unwrap();
     ravi.press("Next customer").unwrap();
-    ravi.press("today").unwrap();
+    ravi.press("All payments").unwrap();
     ravi.write("input", "12.5").unwrap();
     ravi.sees("₹12.50 received").unwrap();
     keep(&ravi, "takings-dark");
     ravi.press("chai").unwrap();
-    ravi.press("Share a receipt").unwrap();
+    ravi.sees("Give it back").unwrap();
     keep(&ravi, "detail-dark");
     asha.press("until").unwrap();
     asha.write("input", "1500").unwrap();
@@ -260,9 +261,6 @@ async fn a_stranger_pays_at_the_table_with_the_bank_unplugged_and_then_cheats() 
         ask(ravi, &["1", "0"]);
         scan(saraswati, "Scan Ravi's Tea");
         window.sees("Ravi's Tea").unwrap();
-        at(None);
-        keep(&window, "table");
-        at(saraswati);
         tap_here("Pay ₹10");
         at(ravi);
         window.sees("from Saraswati").unwrap();
@@ -270,6 +268,15 @@ async fn a_stranger_pays_at_the_table_with_the_bank_unplugged_and_then_cheats() 
         let marks = ["●○○", "●●○"];
         let is_received = || window.text().map(|text| marks.iter().any(|it| text.contains(it)));
         window.until(is_received, "a payment that the bank has not heard of").unwrap();
+        at(saraswati);
+        window.sees("You can go").unwrap();
+        at(None);
+        let ticked = |steps: u64| {
+            let count = "return document.querySelectorAll('li.done').length";
+            window.until(|| Ok(window.run(count)? == steps), "steps that are ticked").unwrap();
+        };
+        ticked(3);
+        keep(&window, "table");
         flip("bank");
         at(ravi);
         window.sees("●●●").unwrap();
@@ -299,6 +306,7 @@ async fn a_stranger_pays_at_the_table_with_the_bank_unplugged_and_then_cheats() 
         keep(&window, "table-cheat");
         flip("road");
         window.sees("Saraswati promised the same money twice").unwrap();
+        ticked(8);
         keep(&window, "table-caught");
         fits(&window, small);
         drop(window);

@@ -2,6 +2,7 @@
 //! Real browsers, a real gateway. They need `hundi-testnet page` first, as `testnet/test.sh` does it.
 
 mod dead_ends;
+mod moments;
 
 use crate::until;
 use hundi_testnet::browser::{Driver, INSECURE, Window};
@@ -23,6 +24,11 @@ pub(crate) fn keep(window: &Window<'_>, name: &str) {
 
 /// Types a sum and shows its code; returns the code as a camera sees it.
 pub(crate) fn ask(payee: &Window<'_>, keys: &str, memo: &str, picture: &Path) {
+    payee.sees("Pay somebody").unwrap();
+    // A customer's first screen has no keys.
+    if payee.run("return document.querySelector('.keys')").unwrap().is_null() {
+        payee.press("Get paid").unwrap();
+    }
     keys.chars().for_each(|key| payee.press(&key.to_string()).unwrap());
     payee.write("input.plain", memo).unwrap();
     payee.press("Get paid").unwrap();
@@ -89,6 +95,7 @@ fn two_pages_join_and_pay_with_and_without_their_bank() {
     ravi.sees("from Asha").unwrap();
     keep(&ravi, "received");
     asha.sees("●●●").unwrap();
+    keep(&asha, "paid");
     ravi.press("Next customer").unwrap();
     asha.press("Done").unwrap();
 
@@ -179,7 +186,6 @@ fn two_cameras_are_all_that_a_payment_needs() {
     let link = ravi.run("return window.copied").unwrap();
     film(&films[1], &[link.as_str().unwrap()]).unwrap();
     asha.press("Pay somebody").unwrap();
-    asha.press("Scan their code").unwrap();
     asha.press("Pay ₹45").unwrap();
     asha.sees("it scans your screen").unwrap();
     let shown = copied(&asha);
@@ -434,8 +440,7 @@ fn the_button_is_in_sight_on_the_smallest_phones() {
         let window = driver.open(size, at == 1).unwrap();
         let fits = |screen: &str| {
             keep(&window, &format!("small-{at}-{screen}"));
-            let below =
-                "return document.querySelector('.do').getBoundingClientRect().bottom - innerHeight";
+            let below = "return document.querySelector('.dock > :last-child').getBoundingClientRect().bottom - innerHeight";
             let below = window.run(below).unwrap().as_f64().unwrap();
             assert!(below <= 0.0, "{screen} at {size:?}: the button is {below} too low");
         };
@@ -459,14 +464,13 @@ fn what_is_given_back_is_no_income() {
         ask(&ravi, sum, "chai", &code);
         pay(&asha, &code, &format!("Pay ₹{sum}"));
         ravi.press("Next customer").unwrap();
-        // Whoever leaves before the answer has a note above the keypad, which moves all buttons when it goes.
         asha.sees("●●●").unwrap();
         asha.press("Done").unwrap();
     }
-    ravi.press("today ₹42").unwrap();
-    ravi.press("₹12").unwrap();
-    ravi.run("window.confirm = () => true").unwrap();
+    ravi.sees("today ₹42").unwrap();
+    ravi.press("+ ₹12").unwrap();
     ravi.press("Give it back").unwrap();
+    ravi.press("Give ₹12 back").unwrap();
     ravi.sees("Returned").unwrap();
     ravi.press("Done").unwrap();
     ravi.sees("today ₹30").unwrap();
@@ -629,7 +633,7 @@ fn a_long_name_and_a_full_day_fit_on_a_small_phone() {
     keep(&shop, "hindi-home");
     let wide = "return document.documentElement.scrollWidth - innerWidth";
     assert_eq!(shop.run(wide).unwrap(), 0);
-    shop.press("आज").unwrap();
+    shop.press("सभी भुगतान").unwrap();
     shop.sees("●●●").unwrap();
     keep(&shop, "hindi-history");
     assert_eq!(shop.run(wide).unwrap(), 0);
@@ -637,7 +641,7 @@ fn a_long_name_and_a_full_day_fit_on_a_small_phone() {
     asha.sees("●●●").unwrap();
     keep(&asha, "long-history-dark");
     asha.press("rice and lentils").unwrap();
-    asha.sees("Share a receipt").unwrap();
+    asha.sees("Show that code again").unwrap();
     keep(&asha, "long-detail-dark");
     assert_eq!(asha.run(wide).unwrap(), 0);
 }

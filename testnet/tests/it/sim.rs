@@ -68,6 +68,23 @@ fn other_ways_of_life_hold() {
 }
 
 #[test]
+#[ignore = "long: simulated mornings"]
+fn people_draw_on_all_that_they_have() {
+    let (mut in_parts, mut recalls) = (0, 0);
+    for seed in 1..=4 {
+        let parts = json!({
+            "nodes": 9, "minutes": 40, "payments_per_hour": 30, "adversaries": [],
+            "faults": { "crash": 4 }, "ways": { "standing": 9, "online": 3 },
+        });
+        let run = run(seed, &scenario(seed, parts), None).unwrap();
+        assert_eq!(run.violation, None, "seed {seed}");
+        in_parts += run.counters.in_parts;
+        recalls += run.counters.recalls;
+    }
+    assert!(in_parts > 0 && recalls > 0, "{in_parts} in parts, {recalls} recalls");
+}
+
+#[test]
 fn one_seed_is_one_run() {
     let short = |seed| scenario(seed, json!({ "nodes": 8, "minutes": 15 }));
     let digest = |seed| run(seed, &short(seed), None).unwrap().trace_digest;

@@ -325,13 +325,14 @@ fn an_answer_moves_nothing_under_a_finger() {
         asha.press(&format!("Pay ₹{sum}")).unwrap();
         asha.press("Done").unwrap();
     };
+    asha.run("localStorage.setItem('first-screen', 'types')").unwrap();
     bank.close().unwrap();
     pay("30");
     asha.sees("no answer yet").unwrap();
     let keys = || asha.run("return document.querySelector('.keys').getBoundingClientRect().top");
     let before = keys().unwrap();
     bank.reopen().unwrap();
-    let is_away = || Ok(asha.run("return document.querySelector('.away') !== null")? == true);
+    let is_away = || Ok(asha.run("return document.querySelector('.card') === null")? == true);
     asha.until(is_away, "the note to go").unwrap();
     assert_eq!(keys().unwrap(), before);
 

@@ -3,7 +3,10 @@
 const said = document.getElementById("said");
 const frames = new Map(); // by number: the frame, what it shows, and where it is served
 
-const rupees = (minor) => (minor / 100).toLocaleString("en-IN", { minimumFractionDigits: minor % 100 ? 2 : 0 });
+const [RAVI, SARASWATI, MEENA, COPY] = [0, 1, 2, 3];
+const byId = (id) => document.getElementById(id);
+
+const rupees = (minor) => `₹${(minor / 100).toLocaleString("en-IN", { minimumFractionDigits: minor % 100 ? 2 : 0 })}`;
 
 async function tell(path, body) {
   said.textContent = "…";
@@ -20,21 +23,26 @@ function element(name, parts = {}, ...children) {
   return made;
 }
 
+/** To be copied, a phone is off for a moment, and its wallet is opened anew. */
+async function copyPhone(phone) {
+  await tell("/copy", { phone });
+  frames.get(phone).frame = null;
+  await look();
+}
+
 /** A phone on the table. */
 function lay(number, phone) {
   const glass = element("div", { className: "glass" });
   const scans = element("div", { className: "scans" });
   const battery = element("input", { type: "checkbox", checked: true });
   battery.onchange = () => tell("/phone", { phone: number, on: battery.checked }).then(look);
-  // To be copied, a phone is off for a moment, and its wallet is opened anew.
-  const restarted = () => { frames.get(number).frame = null; return look(); };
-  const copy = element("button", { className: "copy", textContent: "Copy", title: "Copy this phone", onclick: () => tell("/copy", { phone: number }).then(restarted) });
+  const copy = element("button", { className: "copy", textContent: "Copy", title: "Copy this phone", onclick: () => copyPhone(number) });
   const name = element("span", { textContent: phone.name, title: phone.name });
-  const made = element("article", { className: "phone" }, element("h3", {}, name, copy, element("label", {}, battery, "on")), glass, scans);
+  const made = element("article", { className: "phone" }, glass, scans, element("h3", {}, name, copy, element("label", {}, battery, "on")));
   document.getElementById(phone.valley ? "valley" : "hill").append(made);
-  frames.set(number, { glass, scans, battery, name: phone.name, frame: null, origin: null, shows: null });
+  frames.set(number, { glass, scans, battery, name: phone.name, frame: null, origin: null, shows: null, looks: false, has: new Set() });
   // There is always room for a copy.
-  document.querySelector("main").style.setProperty("--phones", Math.max(frames.size, 4));
+  document.documentElement.style.setProperty("--phones", Math.max(frames.size, 4));
 }
 
 /** Puts its wallet behind the glass, or nothing. */
@@ -43,25 +51,33 @@ async function light(number, on) {
   held.battery.checked = on;
   if (!on && held.frame !== "dark") {
     held.glass.replaceChildren(element("p", { textContent: "off" }));
-    Object.assign(held, { frame: "dark", shows: null });
+    Object.assign(held, { frame: "dark", shows: null, looks: false });
     offer();
   }
   if (on && (held.frame === null || held.frame === "dark")) {
     // Whoever looks meanwhile opens no second one.
     held.frame = "opening";
     const { url } = await tell("/open", { phone: number }).catch((error) => { held.frame = null; throw error; });
-    held.frame = element("iframe", { src: url, title: held.name, allow: "camera; clipboard-write" });
+    // The name tells a wallet what its first screen does.
+    const name = held.name.includes("Saraswati") ? "scans" : "types";
+    held.frame = element("iframe", { name, src: url, title: held.name, allow: "camera; clipboard-write" });
     held.origin = new URL(url).origin;
     held.glass.replaceChildren(held.frame);
   }
 }
 
-/** Every other phone can scan a code that is shown. */
+/** A code that is shown can be scanned by the customers, and by a shop that has tapped Pay somebody. */
 function offer() {
   for (const held of frames.values()) {
-    const codes = [...frames.values()].filter((other) => other !== held && other.shows && held.frame?.contentWindow);
+    const codes = [...frames.values()].filter((other) => other.shows && !held.shows && (held.looks || (held.frame?.name === "scans" && !held.has.has(other.shows))));
     const scan = ({ name, shows }) => element("button", {
-      textContent: `Scan ${name}`, title: name, onclick: () => held.frame.contentWindow.postMessage({ scanned: shows }, held.origin),
+      textContent: `Scan ${name}`,
+      onclick() {
+        held.frame.contentWindow.postMessage({ scanned: shows }, held.origin);
+        held.has.add(shows);
+        held.looks = false;
+        offer();
+      },
     });
     held.scans.replaceChildren(...codes.map(scan));
   }
@@ -69,31 +85,61 @@ function offer() {
 
 addEventListener("message", ({ source, origin, data }) => {
   for (const held of frames.values()) {
-    if (held.frame?.contentWindow === source && held.origin === origin && "shows" in data) {
-      held.shows = data.shows;
+    if (held.frame?.contentWindow === source && held.origin === origin) {
+      const { shows = held.shows, looks = held.looks } = data;
+      Object.assign(held, { shows, looks });
       offer();
     }
   }
 });
 
+/** How many steps are done, and how many payments Ravi had when the road was closed. */
+const story = { done: 0, before: 0 };
+
+/** Ticks off what has happened, and rings where the next thing is done. */
+function guide({ phones, bank, road, settled, cases }) {
+  const glass = (number) => frames.get(number)?.scans.firstChild ?? frames.get(number)?.glass;
+  const sale = (shop, payer, before) => phones[shop].paid <= before && glass(frames.get(shop).shows ? payer : shop);
+  if (road) story.before = phones[RAVI].paid ?? story.before;
+  const steps = [
+    [!bank, byId("bank")],
+    [frames.get(RAVI).shows || phones[RAVI].paid > 0, glass(RAVI)],
+    [phones[RAVI].paid > 0, glass(SARASWATI)],
+    [settled > 0, byId("bank")],
+    [!road, byId("road").lastElementChild],
+    [phones.length > COPY, byId("copy")],
+    [phones[RAVI].paid > story.before && phones[MEENA].paid > 0, sale(RAVI, SARASWATI, story.before) || sale(MEENA, COPY, 0)],
+    [cases?.length > 0, byId("road").lastElementChild],
+  ];
+  while (steps[story.done]?.[0]) story.done += 1;
+  if (cases?.length > 0) story.done = steps.length;
+  document.querySelectorAll("li").forEach((step, at) => Object.assign(step, { className: at < story.done ? "done" : "", ariaCurrent: at === story.done ? "step" : null }));
+  const here = steps[story.done]?.[1];
+  document.querySelectorAll(".here").forEach((it) => it !== here && it.classList.remove("here"));
+  if (here) here.classList.add("here");
+}
+
 async function look() {
-  const { phones, bank, road, accounts, settled, cases } = await (await fetch("/state")).json();
-  for (const [number, phone] of phones.entries()) {
+  const state = await (await fetch("/state")).json();
+  for (const [number, phone] of state.phones.entries()) {
     if (!frames.has(number)) lay(number, phone);
     await light(number, phone.on);
   }
-  document.getElementById("bank").checked = bank;
-  document.getElementById("road").checked = road;
-  if (!bank) return;
-  const row = (it) => element("tr", {}, ...[it.name, ...[it.balance_minor, it.reserved_minor, it.pending_minor].map(rupees)].map((text) => element("td", { textContent: text })));
-  document.getElementById("accounts").replaceChildren(...accounts.map(row));
-  document.getElementById("settled").textContent = `Payments settled: ${settled}`;
-  const cheats = [...new Set(cases)].join(" and ");
-  document.getElementById("cases").textContent = cheats && `${cheats} promised the same money twice. Every phone that hears of it refuses that phone from now on; the bank pays by its published rule.`;
+  for (const it of [byId("bank"), byId("road")]) {
+    it.ariaChecked = state[it.id];
+    it.lastElementChild.textContent = it.dataset[state[it.id] ? "on" : "off"];
+  }
+  guide(state);
+  if (!state.bank) return;
+  const row = (it) => element("tr", {}, ...[it.name, rupees(it.balance_minor + it.reserved_minor)].map((text) => element("td", { textContent: text })));
+  byId("accounts").replaceChildren(...state.accounts.map(row));
+  byId("settled").textContent = `Payments settled: ${state.settled}`;
+  for (const { glass, name } of frames.values()) glass.parentNode.classList.toggle("caught", state.cases.some((cheat) => name.endsWith(cheat)));
+  const cheats = [...new Set(state.cases)].join(" and ");
+  if (cheats) Object.assign(byId("cases"), { className: "caught", textContent: `${cheats} promised the same money twice.` });
 }
 
-for (const id of ["bank", "road"]) {
-  document.getElementById(id).onchange = ({ target }) => tell(`/${id}`, { on: target.checked }).then(look);
-}
+for (const it of [byId("bank"), byId("road")]) it.onclick = () => tell(`/${it.id}`, { on: it.ariaChecked !== "true" }).then(look);
+byId("copy").onclick = () => copyPhone(SARASWATI);
 await look();
-setInterval(() => document.hidden || look().catch(() => { said.textContent = "The table was cleared away."; }), 1500);
+setInterval(() => document.hidden || look().catch(() => { said.textContent = "The table was cleared away."; }), 1000);

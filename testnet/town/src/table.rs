@@ -2,7 +2,7 @@
 //! them, with switches for what happens there. A stranger pays with the bank unplugged within a minute, and sees what
 //! becomes of somebody who copies a phone.
 
-use crate::town::answers::Account;
+use crate::town::answers::{Account, History};
 use crate::town::paths::Binaries;
 use crate::town::world::{Place, World};
 use anyhow::{Context, Result};
@@ -225,7 +225,10 @@ impl Laid {
     fn look(&self) -> Result<Value> {
         let phones = (0..).zip(&self.world.devices).map(|(number, device)| {
             let on = device.client().is_ok();
-            json!({ "name": device.name, "on": on, "valley": number < IN_VALLEY })
+            let history = device.client().ok().and_then(|it| it.get::<History>("/v1/history").ok());
+            let paid =
+                history.map(|it| it.payments.iter().filter(|it| it.direction == "in").count());
+            json!({ "name": device.name, "on": on, "valley": number < IN_VALLEY, "paid": paid })
         });
         let phones: Vec<Value> = phones.collect();
         let mut said = json!({ "phones": phones, "bank": self.bank, "road": self.road });

@@ -2,9 +2,10 @@
 //! paid. There is nothing left to judge, and so nothing is signed.
 
 use super::held::holds;
+use super::parts::sum;
 use super::receive::received_record;
 use super::record::Record;
-use super::{Errand, Purpose, Waiting, Wallet};
+use super::{Errand, PaymentState, Purpose, Waiting, Wallet};
 use crate::input::LinkId;
 use crate::limits::TOLD_CHECKPOINTS_MAX;
 use crate::step::Step;
@@ -49,13 +50,18 @@ impl Wallet {
         let Some(record) = received_record(step, replica, arrived) else { return };
         let outcome_at = Some(step.now());
         let record = Record { previous: None, outcome: Some(outcome), outcome_at, ..record };
+        let sale = self.sale_of(arrived);
+        let before = sale.iter().flat_map(|sale| self.parts_of(sale));
+        let before = before.filter(|part| part.state == PaymentState::Settled);
+        let settled = sum(before.chain([&record]).map(|part| part.sum));
+        sale.into_iter().for_each(|sale| self.join(step, record.id, sale));
         if let Purpose::Payment { request, .. } = record.purpose
             && outcome == Outcome::Settled
             && let Some(request) = self.requests.get_mut(&request)
             && !request.standing
             && request.answered.is_none()
             // Codes are not signed: whoever writes another sum into one has not paid the sale.
-            && request.amount.is_none_or(|asked| asked <= record.sum)
+            && request.amount.or(sale.map(|sale| sale.whole)).is_none_or(|asked| asked <= settled)
         {
             request.answered = Some(record.id);
             step.put_state(request.state_key(), request);
@@ -65,6 +71,7 @@ impl Wallet {
             step.keep_item(key, Item::Entry((*arrived.entry).clone()).encode());
         }
         self.record_changed(step, replica, record);
+        sale.into_iter().for_each(|sale| self.judge_sale(step, replica, &sale, None));
         self.errands.extend(source.map(Errand::AnswerSoon));
     }
 }

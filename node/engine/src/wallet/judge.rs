@@ -1,8 +1,9 @@
 //! The payee's verdict: what waits is judged whenever something is new about it, and the one final answer is signed.
 
 use super::held::{checkpoint, is_core};
+use super::parts::Sale;
 use super::record::Record;
-use super::{Errand, Purpose, Waiting, Wallet};
+use super::{Errand, PaymentState, Purpose, Waiting, Wallet};
 use crate::input::{LinkId, Source};
 use crate::limits::JUDGE_AGAIN_MS;
 use crate::message::Reply;
@@ -36,12 +37,14 @@ impl Wallet {
     fn expected(&self, id: &Hash, author: &AuthorId, plaintext: &Plaintext) -> Expected {
         match plaintext {
             Plaintext::Payment(body) => {
-                let request = self.requests.get(&body.request);
-                let request = request
-                    .filter(|request| request.answered.is_none_or(|answered| answered == *id));
+                let sale = self.parts.get(id).copied();
+                let request = self.requests.get(&body.request).filter(|request| {
+                    request.answered.is_none_or(|answered| self.is_one(id, sale, &answered))
+                });
                 request.map_or(Expected::Unknown, |request| Expected::Request {
                     currency: request.currency,
-                    amount: request.amount,
+                    // Whether parts make up the sum is asked of all together.
+                    amount: request.amount.filter(|_| sale.is_none()),
                     expires: request.expires,
                 })
             }
@@ -71,18 +74,101 @@ impl Wallet {
         id: &Hash,
         reply: Option<LinkId>,
     ) {
-        let Some(waiting) = self.waiting.get(id).filter(|_| !self.log.is_stopped()) else {
-            return;
+        if let Some(sale) = self.parts.get(id).copied() {
+            return self.judge_sale(step, replica, &sale, reply.map(|link| (*id, link)));
+        }
+        if let Some(judgement) = self.judgement(step, replica, id) {
+            self.answer(step, replica, id, judgement, reply);
+        }
+    }
+
+    /// Judges all parts of a sale before it signs anything: one that is refused refuses all, and one that waits has all wait. `reply`
+    /// is the part that was offered, and where.
+    pub(super) fn judge_sale(
+        &mut self,
+        step: &mut Step<'_>,
+        replica: &Replica,
+        sale: &Sale,
+        reply: Option<(Hash, LinkId)>,
+    ) {
+        let parts = self.parts_of(sale);
+        let judged = |part: &&Record| Some((part.id, self.judgement(step, replica, &part.id)?));
+        let judged: Vec<(Hash, Judgement)> = parts.iter().filter_map(judged).collect();
+        let is_nothing = |part: &&Record| {
+            matches!(
+                part.state,
+                PaymentState::Refused | PaymentState::Rejected | PaymentState::Lapsed
+            ) || part.is_refused()
         };
+        // What comes after the request's end is left to the bank, as a whole payment is.
+        let ends = self.requests.get(&sale.request).map_or(u32::MAX, |request| request.expires);
+        let was_left = step.now() > ends && parts.iter().any(|part| part.first_at <= ends);
+        let (mut refusal, mut waits) = (None, None);
+        let is_settled = |id| {
+            let waiting = self.waiting.get(id);
+            waiting.and_then(|it| self.decided(replica, step, &it.entry)) == Some(Outcome::Settled)
+        };
+        for (id, judgement) in &judged {
+            match judgement {
+                Judgement::Refuse(verdict) => refusal = refusal.or(Some(*verdict)),
+                Judgement::NotNow(_) if is_settled(id) => {}
+                Judgement::Accept { .. } => {}
+                Judgement::NotNow(reason) => waits = waits.or(Some(*reason)),
+            }
+        }
+        if self.lacks_part(sale) {
+            waits = Some(NotNow::MissingPrevious);
+            refusal = refusal.or(was_left.then_some(PayeeVerdict::RefusedMismatch));
+        }
+        let spoilt = parts.iter().any(is_nothing).then_some(PayeeVerdict::RefusedMismatch);
+        // Where the bank has decided all that is here, the payee was away: it keeps what is settled.
+        if let Some(verdict) = refusal.or(spoilt).filter(|_| !judged.is_empty()) {
+            return self.refuse_sale(step, replica, sale, verdict);
+        }
+        for (id, judgement) in judged {
+            let judgement = match (judgement, waits) {
+                (Judgement::Accept { .. }, Some(reason)) => Judgement::NotNow(reason),
+                _ => judgement,
+            };
+            let link = reply.filter(|(offered, _)| *offered == id).map(|(_, link)| link);
+            self.answer(step, replica, &id, judgement, link);
+        }
+    }
+
+    /// Refuses every part that has no verdict, also what the bank has settled: all of the money returns.
+    pub(super) fn refuse_sale(
+        &mut self,
+        step: &mut Step<'_>,
+        replica: &Replica,
+        sale: &Sale,
+        verdict: PayeeVerdict,
+    ) {
+        let is_open = |part: &&Record| {
+            !part.outgoing
+                && part.verdict.is_none()
+                && (part.is_waiting() || part.state == PaymentState::Settled)
+        };
+        let parts: Vec<Record> = self.parts_of(sale).into_iter().filter(is_open).cloned().collect();
+        for part in parts {
+            if !self.waiting.contains_key(&part.id) {
+                let reopened = self.reopen(replica, &part, step);
+                self.waiting.extend(reopened.map(|waiting| (part.id, waiting)));
+            }
+            self.answer(step, replica, &part.id, Judgement::Refuse(verdict), None);
+        }
+    }
+
+    /// What an entry that waits is worth by itself.
+    fn judgement(&self, step: &Step<'_>, replica: &Replica, id: &Hash) -> Option<Judgement> {
+        let waiting = self.waiting.get(id).filter(|_| !self.log.is_stopped())?;
         let author = waiting.entry.header().author;
         let decided = self.decided(replica, step, &waiting.entry);
-        if decided == Some(Outcome::Settled) && self.is_unwanted(replica, id, &waiting.plaintext) {
-            let refusal = refusal(replica, step, &author, *id, PayeeVerdict::RefusedRequest);
-            return self.conclude(step, replica, refusal, false);
+        if decided == Some(Outcome::Settled) && self.is_unwanted(replica, waiting) {
+            return Some(Judgement::Refuse(PayeeVerdict::RefusedRequest));
         }
         if decided.is_some() {
             // A verdict would only give away what the payee is owed.
-            return self.reply_not_now(reply, *id, NotNow::Decided);
+            return Some(Judgement::NotNow(NotNow::Decided));
         }
         let case = Case {
             replica,
@@ -94,8 +180,28 @@ impl Wallet {
             expected: self.expected(id, &author, &waiting.plaintext),
             now: step.now(),
         };
-        let judgement = payee::judge_beside(&case, &self.undecided_of(&author));
+        Some(payee::judge_beside(&case, &self.undecided_of(&author)))
+    }
+
+    /// Signs what is final, and answers the rest on `reply`.
+    fn answer(
+        &mut self,
+        step: &mut Step<'_>,
+        replica: &Replica,
+        id: &Hash,
+        judgement: Judgement,
+        reply: Option<LinkId>,
+    ) {
+        let Some(waiting) = self.waiting.get(id).filter(|_| !self.log.is_stopped()) else {
+            return;
+        };
+        let author = waiting.entry.header().author;
         match judgement {
+            Judgement::NotNow(NotNow::Decided)
+                if self.decided(replica, step, &waiting.entry).is_some() =>
+            {
+                self.reply_not_now(reply, *id, NotNow::Decided);
+            }
             Judgement::Accept { freezes_epoch, checkpoint, unsure } => {
                 let verdict = PayeeVerdict::Accepted;
                 let statement = Statement { entry: *id, verdict, freezes_epoch, checkpoint };

@@ -1,6 +1,7 @@
 //! The wallet as it was stored.
 
 use super::held::holds;
+use super::parts::PART_PREFIX;
 use super::record::{LOG_KEY, OpenRequest, Record, is_request_key, is_state_key};
 use super::{Keys, Waiting, Wallet};
 use crate::error::LoadError;
@@ -8,7 +9,7 @@ use crate::step::Stored;
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use borsh::BorshDeserialize;
-use hundi_ledger::id::{AuthorId, NetworkId};
+use hundi_ledger::id::{AuthorId, Hash, NetworkId};
 use hundi_ledger::log::Log;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::{Key, Replica, Shelf};
@@ -32,6 +33,8 @@ impl Wallet {
                 } else if is_request_key(&key) {
                     let request: OpenRequest = read(&key, &bytes)?;
                     wallet.requests.insert(request.id, request);
+                } else if let Some(Ok(id)) = key.strip_prefix(PART_PREFIX).map(TryInto::try_into) {
+                    wallet.index_part(Hash(id), read(&key, &bytes)?);
                 } else {
                     return Err(LoadError::State(key));
                 }
@@ -92,7 +95,12 @@ impl Wallet {
     }
 
     /// The waiting entry of a stored record, opened anew.
-    fn reopen(&mut self, replica: &Replica, record: &Record, shelf: &dyn Shelf) -> Option<Waiting> {
+    pub(super) fn reopen(
+        &mut self,
+        replica: &Replica,
+        record: &Record,
+        shelf: &dyn Shelf,
+    ) -> Option<Waiting> {
         let bytes = shelf.item(&Key::entry(record.author(), record.id))?;
         let Ok(Item::Entry(entry)) = Item::decode(&self.network, &bytes) else { return None };
         let opened = self.open_entry(replica, shelf, &entry)?;

@@ -73,10 +73,14 @@ impl Wallet {
         id: &Hash,
     ) -> Option<Vec<Vec<u8>>> {
         let record = self.records.get(id)?;
+        let parts = self.together(record);
         if record.outgoing {
-            let Offer { records, previous, entry } = self.draft_offer(replica, shelf, id)?;
-            let bare = Offer { records: List::default(), previous, entry };
-            let mut messages = alloc::vec![Message::Offer(bare).encode()];
+            let (mut messages, mut records) = (Vec::new(), Vec::new());
+            for offer in parts.iter().filter_map(|it| self.draft_offer(replica, shelf, &it.id)) {
+                let fresh = offer.records.iter().filter(|item| !records.contains(*item));
+                records.extend(fresh.cloned().collect::<Vec<_>>());
+                messages.push(Message::Offer(Offer { records: List::default(), ..offer }).encode());
+            }
             // Whoever has heard of the payer lacks its newest grant and checkpoint, and only strangers the rest.
             let is_certificate = |item: &&List<u8, _>| {
                 matches!(
@@ -86,11 +90,12 @@ impl Wallet {
             };
             let (rare, usual): (Vec<_>, Vec<_>) = records.iter().partition(is_certificate);
             messages.extend(usual.into_iter().chain(rare).map(|item| tagged(item)));
-            return Some(messages);
+            return (!messages.is_empty()).then_some(messages);
         }
-        let (_, receipt) = record.receipt.clone()?;
-        let mut messages =
-            alloc::vec![Message::Reply(Reply::Receipt(List::new(receipt).ok()?)).encode()];
+        let receipts = parts.iter().filter_map(|it| List::new(it.receipt.clone()?.1).ok());
+        let mut messages: Vec<_> =
+            receipts.map(|receipt| Message::Reply(Reply::Receipt(receipt)).encode()).collect();
+        messages.first()?;
         let payer = replica.author(&record.author(), shelf)?;
         if record.outcome.is_some()
             && let Some(checkpoint) = payer.checkpoint_in_effect(replica.trust())

@@ -1,10 +1,12 @@
 //! Paying: what is asked for is checked, drafted and signed; then it is offered until its payee has answered.
 
+use super::parts::{Sale, sum, total};
 use super::record::{Party, Record};
 use super::sign::Draft;
 use super::{Errand, PayError, Purpose, SignError, Wallet};
 use crate::step::Step;
-use hundi_ledger::body::{self, Plaintext};
+use alloc::vec::Vec;
+use hundi_ledger::body::{self, Part, Plaintext};
 use hundi_ledger::codec::Text;
 use hundi_ledger::id::{Hash, Serial};
 use hundi_ledger::limits::MEMO_BYTES_MAX;
@@ -14,7 +16,7 @@ use hundi_ledger::record::entry::Kind;
 use hundi_ledger::record::grant::Grant;
 use hundi_ledger::replica::Replica;
 use hundi_ledger::request::PaymentRequest;
-use hundi_ledger::verdict::payer;
+use hundi_ledger::verdict::payer::{self, SpendError};
 
 impl Wallet {
     #[allow(clippy::too_many_arguments)] // The fields of one command.
@@ -36,12 +38,12 @@ impl Wallet {
             return Err(PayError::Own);
         }
         if let Some(made) = self.payment_for(request).filter(|_| !again) {
-            if amount.is_some_and(|amount| amount != made.sum) {
-                return Err(PayError::AmountDiffers { asked: made.sum });
+            let made = self.together(made);
+            let asked = total(&made);
+            if amount.is_some_and(|amount| amount != asked) {
+                return Err(PayError::AmountDiffers { asked });
             }
-            let made = made.id;
-            self.errands.push(Errand::Offer(made));
-            return Ok(made);
+            return self.offer_all(&made.iter().map(|it| it.id).collect::<Vec<_>>());
         }
         let amount = asked_amount(request.amount, amount)?;
         if step.now().max(replica.bank_time(me.bank)) > request.expires {
@@ -50,41 +52,69 @@ impl Wallet {
         if self.log.is_stopped() {
             return Err(SignError::Stopped.into());
         }
-        let grant = payer::grant_for(replica, step, &self.log, amount, step.now())?;
-        if grant.currency != request.currency {
-            let (asked, granted) = (request.currency, grant.currency);
-            return Err(PayError::Currency { asked, granted });
-        }
-        if let Some(policy) = &grant.policy {
-            let payee = policy.payees.is_empty() || policy.payees.contains(&request.payee);
-            let kind = policy.categories.is_empty() || policy.categories.contains(&category);
-            if !payee || !kind {
-                return Err(PayError::Policy);
+        let parts = match payer::grant_for(replica, step, &self.log, amount, step.now()) {
+            Ok(grant) => alloc::vec![((***grant).clone(), amount)],
+            Err(error) if error == SpendError::Barred || !request.takes_parts() => {
+                return Err(error.into());
             }
-        }
-        let grant: Grant = (***grant).clone();
+            Err(error) => self.in_parts(step, replica, amount, error)?,
+        };
+        parts.iter().try_for_each(|(grant, _)| allows(grant, request, category))?;
         let memo = memo.unwrap_or_else(|| request.memo.clone());
-        let plaintext = body::Payment {
-            payee: request.payee,
-            request: request.request,
-            memo: memo.clone(),
-            category,
-            place: None,
-            group: None,
-        };
-        let draft = Draft {
-            kind: Kind::PAYMENT,
-            grant: &grant,
-            amount,
-            sum: amount,
-            party: Some(Party { author: request.payee, sealing: request.payee_sealing }),
-            plaintext: Some(Plaintext::Payment(plaintext)),
-            purpose: Purpose::Payment { request: request.request, category },
-            memo,
-        };
-        let id = self.sign(step, draft)?;
-        self.errands.push(Errand::Offer(id));
-        Ok(id)
+        let first = self.log.next_sequence().unwrap_or_default();
+        let sale = Sale { payer: me, request: request.request, first, whole: amount };
+        let sale = (parts.len() > 1).then_some(sale);
+        let mut made = Vec::new();
+        for (place, (grant, part)) in (0..).zip(&parts) {
+            let plaintext = body::Payment {
+                payee: request.payee,
+                request: request.request,
+                memo: memo.clone(),
+                category,
+                place: None,
+                group: sale.and_then(|_| Part { place, whole: amount }.written()),
+            };
+            let draft = Draft {
+                kind: Kind::PAYMENT,
+                grant,
+                amount: *part,
+                sum: *part,
+                party: Some(Party { author: request.payee, sealing: request.payee_sealing }),
+                plaintext: Some(Plaintext::Payment(plaintext)),
+                purpose: Purpose::Payment { request: request.request, category },
+                memo: memo.clone(),
+            };
+            let id = self.sign(step, draft)?;
+            sale.into_iter().for_each(|sale| self.join(step, id, sale));
+            made.push(id);
+        }
+        self.offer_all(&made)
+    }
+
+    /// The parts of a sum that one promise cannot be, for that reason. Where several cannot either, it says how much they can.
+    fn in_parts(
+        &self,
+        step: &Step<'_>,
+        replica: &Replica,
+        whole: Amount,
+        error: SpendError,
+    ) -> Result<Vec<(Grant, Amount)>, SpendError> {
+        let parts = self.parts_for(replica, step, whole, step.now());
+        let most = sum(parts.iter().map(|(_, part)| *part));
+        match error {
+            _ if most == whole && (Part { place: 0, whole }).written().is_some() => Ok(parts),
+            SpendError::Limit { left } => Err(SpendError::Limit { left: left.max(most) }),
+            SpendError::Unsettled { unsettled, cap } => {
+                Err(SpendError::Unsettled { unsettled, cap: cap.max(most) })
+            }
+            error => Err(error),
+        }
+    }
+
+    /// Offers the entries of a payment, which goes by the first one's id.
+    fn offer_all(&mut self, entries: &[Hash]) -> Result<Hash, PayError> {
+        self.errands.extend(entries.iter().copied().map(Errand::Offer));
+        entries.first().copied().ok_or(PayError::ZeroAmount)
     }
 
     pub(crate) fn close(
@@ -133,6 +163,17 @@ impl Wallet {
         };
         self.own_records().find(of_request)
     }
+}
+
+/// Fails if a grant is not for what a request asks.
+fn allows(grant: &Grant, request: &PaymentRequest, category: u8) -> Result<(), PayError> {
+    if grant.currency != request.currency {
+        return Err(PayError::Currency { asked: request.currency, granted: grant.currency });
+    }
+    let Some(policy) = &grant.policy else { return Ok(()) };
+    let payee = policy.payees.is_empty() || policy.payees.contains(&request.payee);
+    let kind = policy.categories.is_empty() || policy.categories.contains(&category);
+    if payee && kind { Ok(()) } else { Err(PayError::Policy) }
 }
 
 fn asked_amount(asked: Option<Amount>, given: Option<Amount>) -> Result<Amount, PayError> {

@@ -1,7 +1,7 @@
 //! What a wallet shows: balance and history. Plain questions, no effects.
 
 use super::record::Record;
-use super::{PaymentState, Purpose, Wallet};
+use super::{PaymentState, Purpose, Wallet, parts};
 use alloc::string::String;
 use alloc::vec::Vec;
 use hundi_ledger::id::{AuthorId, Hash, RequestId, Serial};
@@ -60,6 +60,10 @@ pub struct PaymentView {
     pub is_unpromised: bool,
     /// Whether it pays its own author: money of the limit goes back to the account.
     pub is_recall: bool,
+    /// The entries that make one payment or refund with it, itself among them, in their order; none where it stands alone.
+    pub parts: Vec<Hash>,
+    /// Whether more of those may still come.
+    pub lacks_part: bool,
     /// The payee's final verdict, when known.
     pub verdict: Option<PayeeVerdict>,
     /// Why there is no final verdict yet, when known.
@@ -107,6 +111,8 @@ pub struct Balance {
     pub grant: Option<GrantView>,
     /// All that are in force: what they let promise adds up, but for one payment.
     pub grants: Vec<GrantView>,
+    /// The most that can be paid now to a payee who takes parts.
+    pub in_parts: Amount,
     /// The limit that its owner asked for and the bank has not answered.
     pub asked: Option<Amount>,
     /// Whether its owner has ended the limit, and the bank has granted nothing since.
@@ -155,9 +161,10 @@ impl Wallet {
         let grants: Vec<GrantView> =
             grants.into_iter().map(|grant| self.grant_view(replica, grant, shelf)).collect();
         let sum = |chosen: &dyn Fn(&Record) -> bool| {
-            let records = self.records.values().filter(|record| chosen(record));
-            records.fold(Amount::ZERO, |sum, record| sum.add(record.sum).unwrap_or(Amount::MAX))
+            parts::sum(self.records.values().filter(|record| chosen(record)).map(|it| it.sum))
         };
+        let parts = self.parts_for(replica, shelf, Amount::MAX, now);
+        let in_parts = parts::sum(parts.iter().filter(|_| !barred).map(|(_, part)| *part));
         let open = |record: &Record| record.is_undecided();
         let spends =
             |record: &Record| !record.signed.header.amount.is_zero() && !record.is_recall();
@@ -166,6 +173,7 @@ impl Wallet {
         Balance {
             currency: self.currency(replica, shelf),
             grant: grants.last().copied(),
+            in_parts: grants.iter().map(|grant| grant.cap).fold(in_parts, Amount::max),
             asked: self.wish(replica, shelf),
             ended: grants.is_empty() && self.ended_by_owner().is_some(),
             barred,
@@ -198,7 +206,7 @@ impl Wallet {
         records.sort_unstable_by_key(|record| {
             core::cmp::Reverse((record.first_at, record.sequence(), record.id))
         });
-        records.into_iter().map(|record| view(replica, shelf, record)).collect()
+        records.into_iter().map(|record| view(self, replica, shelf, record)).collect()
     }
 
     /// One entry of the wallet.
@@ -208,7 +216,7 @@ impl Wallet {
         shelf: &dyn Shelf,
         id: &Hash,
     ) -> Option<PaymentView> {
-        self.records.get(id).map(|record| view(replica, shelf, record))
+        self.records.get(id).map(|record| view(self, replica, shelf, record))
     }
 }
 
@@ -230,11 +238,15 @@ pub(super) fn sureness(replica: &Replica, record: &Record) -> Sureness {
     }
 }
 
-fn view(replica: &Replica, shelf: &dyn Shelf, record: &Record) -> PaymentView {
+fn view(wallet: &Wallet, replica: &Replica, shelf: &dyn Shelf, record: &Record) -> PaymentView {
     let header = &record.signed.header;
     let party = record.party.map(|party| party.author);
     let name = party.and_then(|party| name(replica, shelf, &party));
+    let (together, sale) = (wallet.together(record), wallet.parts.get(&record.id));
+    let is_part = sale.is_some() || together.len() > 1;
     PaymentView {
+        parts: together.iter().filter(|_| is_part).map(|part| part.id).collect(),
+        lacks_part: !record.ended && sale.is_some_and(|sale| wallet.lacks_part(sale)),
         id: record.id,
         outgoing: record.outgoing,
         purpose: record.purpose.clone(),

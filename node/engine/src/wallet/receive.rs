@@ -114,8 +114,7 @@ impl Wallet {
         }
         // Nothing is left to judge, but for what the payee has said already: it does not take this.
         let decided = self.decided(replica, step, &arrived.entry);
-        let is_unwanted =
-            decided == Some(Outcome::Settled) && self.is_unwanted(replica, &id, &arrived.plaintext);
+        let is_unwanted = decided == Some(Outcome::Settled) && self.is_unwanted(replica, &arrived);
         if let Some(outcome) = decided.filter(|_| !is_unwanted) {
             return self.receive_decided(step, replica, &arrived, outcome, source);
         }
@@ -128,6 +127,7 @@ impl Wallet {
             self.drop_waiting(step, replica);
         }
         let Some(record) = received_record(step, replica, &arrived) else { return };
+        self.sale_of(&arrived).into_iter().for_each(|sale| self.join(step, id, sale));
         record.store(step);
         step.event(Event::PaymentChanged { id, state: record.state });
         let key = Key::entry(author, id);
@@ -160,6 +160,7 @@ impl Wallet {
         self.waiting.remove(&id);
         self.open.remove(&id);
         self.records.remove(&id);
+        self.leave(step, &id);
         step.delete_state(state_key(&id));
         let key = Key::entry(author, id);
         if !holds(replica, step, &key) {

@@ -2,10 +2,12 @@
 //! the refund spends it like a payment; without one the sum stands in the body and moves money out
 //! of the original alone, if that was paid by a customer of the same bank.
 
-use super::record::Record;
+use super::parts::{self, total};
+use super::record::{Party, Record};
 use super::sign::Draft;
 use super::{Errand, PaymentState, Purpose, RefundError, SignError, Wallet};
 use crate::step::Step;
+use alloc::vec::Vec;
 use hundi_ledger::body::{self, Plaintext};
 use hundi_ledger::codec::Text;
 use hundi_ledger::id::Hash;
@@ -29,25 +31,54 @@ impl Wallet {
         let original = self.records.get(&payment).ok_or(RefundError::Unknown)?;
         let paid = !original.outgoing && matches!(original.purpose, Purpose::Payment { .. });
         let party = original.party.filter(|_| paid).ok_or(RefundError::Unknown)?;
-        if !matches!(original.state, PaymentState::Received | PaymentState::Settled) {
+        let mut parts = self.together(original);
+        parts.retain(|it| matches!(it.state, PaymentState::Received | PaymentState::Settled));
+        if parts.is_empty() {
             return Err(RefundError::NotReceived);
         }
-        let left = original.sum.sub(original.returned).unwrap_or_default();
-        if let Some(refund) =
-            original.refund.filter(|_| original.returned != returned || left.is_zero())
-        {
-            return Err(RefundError::Already { refund, returned: original.returned });
+        let before = parts::sum(parts.iter().map(|part| part.returned));
+        let left = total(&parts).sub(before).unwrap_or_default();
+        let newest = parts.iter().rev().find_map(|part| part.refund);
+        if let Some(refund) = newest.filter(|_| before != returned || left.is_zero()) {
+            return Err(RefundError::Already { refund, returned: before });
         }
-        if self.refunds_of(&payment).count() >= REFUNDS_PER_PAYMENT_MAX {
+        let mut rest = sum.unwrap_or(left);
+        let (is_sum, mut shares) = (!rest.is_zero() && rest <= left, Vec::new());
+        for part in parts {
+            let share = rest.min(part.sum.sub(part.returned).unwrap_or_default());
+            rest = rest.sub(share).unwrap_or_default();
+            shares.extend((!share.is_zero()).then(|| (part.clone(), share)));
+        }
+        if shares.iter().any(|(it, _)| self.refunds_of(&it.id).count() >= REFUNDS_PER_PAYMENT_MAX) {
             return Err(RefundError::Parts);
         }
-        let sum = sum.unwrap_or(left);
-        if sum.is_zero() || sum > left {
+        if !is_sum {
             return Err(RefundError::Sum { left });
         }
+        if party.author.bank != self.keys.author.bank && shares.len() > 1 {
+            let shares = shares.iter().map(|(_, share)| *share);
+            self.can_promise(step, replica, shares).map_err(RefundError::OtherBank)?;
+        }
+        let mut made = Vec::new();
+        for (part, share) in shares {
+            made.push(self.give_back(step, replica, &part, party, share, &memo)?);
+        }
+        made.first().copied().ok_or(RefundError::Sum { left })
+    }
+
+    /// Signs what returns so much of one entry.
+    fn give_back(
+        &mut self,
+        step: &mut Step<'_>,
+        replica: &Replica,
+        original: &Record,
+        party: Party,
+        sum: Amount,
+        memo: &Text<MEMO_BYTES_MAX>,
+    ) -> Result<Hash, RefundError> {
         let (grant, amount) = self.grant_for_refund(step, replica, original, sum)?;
         let plaintext =
-            body::Refund { payee: party.author, original: payment, sum, memo: memo.clone() };
+            body::Refund { payee: party.author, original: original.id, sum, memo: memo.clone() };
         let draft = Draft {
             kind: Kind::REFUND,
             grant: &grant,
@@ -55,11 +86,11 @@ impl Wallet {
             sum,
             party: Some(party),
             plaintext: Some(Plaintext::Refund(plaintext)),
-            purpose: Purpose::Refund { original: payment },
-            memo,
+            purpose: Purpose::Refund { original: original.id },
+            memo: memo.clone(),
         };
         let id = self.sign(step, draft)?;
-        self.refund_changed(step, &payment);
+        self.refund_changed(step, &original.id);
         self.errands.push(Errand::Offer(id));
         Ok(id)
     }

@@ -1,8 +1,9 @@
 //! Asking for money: the requests that this device has made, and what still answers them.
 
+use super::parts::Sale;
 use super::query::sureness;
 use super::record::{OpenRequest, Record};
-use super::{PaymentState, RequestError, Sureness, Wallet};
+use super::{PaymentState, RequestError, Sureness, Waiting, Wallet};
 use crate::limits::{REQUEST_KEPT_S, REQUESTS_MAX};
 use crate::step::Step;
 use alloc::vec::Vec;
@@ -11,6 +12,7 @@ use hundi_ledger::codec::{List, Text};
 use hundi_ledger::id::{Hash, RequestId};
 use hundi_ledger::limits::MEMO_BYTES_MAX;
 use hundi_ledger::money::{Amount, Currency};
+use hundi_ledger::record::receipt::PayeeVerdict;
 use hundi_ledger::replica::{Replica, Shelf};
 use hundi_ledger::request::{HINT_BYTES_MAX, HINTS_MAX, PaymentRequest, REQUEST_VERSION};
 
@@ -49,7 +51,7 @@ impl Wallet {
             return Err(RequestError::TooMany);
         }
         let id = RequestId(core::array::from_fn(|at| random[at]));
-        let id = if standing { id.standing() } else { id };
+        let id = if standing { id.standing() } else { id }.in_parts();
         let open = OpenRequest {
             id,
             currency: granted,
@@ -90,15 +92,30 @@ impl Wallet {
         held.answered = Some(TAKEN_BACK);
         step.put_state(held.state_key(), held);
         self.judge_waiting(step, replica, None);
+        // The bank may have settled a part whose rest has not come.
+        let begun = self.sales.keys().filter(|it| it.request == *request && self.lacks_part(it));
+        for sale in begun.copied().collect::<Vec<_>>() {
+            self.refuse_sale(step, replica, &sale, PayeeVerdict::RefusedRequest);
+        }
         None
     }
 
-    /// Whether an entry pays a request that this device has taken back, or that somebody else has paid.
-    pub(super) fn is_unwanted(&self, replica: &Replica, id: &Hash, plaintext: &Plaintext) -> bool {
-        let Plaintext::Payment(body) = plaintext else { return false };
+    /// Whether two entries are one, or parts of one payment. `sale` is that of the first.
+    pub(super) fn is_one(&self, id: &Hash, sale: Option<Sale>, other: &Hash) -> bool {
+        id == other || sale.is_some() && sale.as_ref() == self.parts.get(other)
+    }
+
+    /// Whether an entry pays a request that this device has taken back, or that somebody else has paid; or is a part of what it has
+    /// refused.
+    pub(super) fn is_unwanted(&self, replica: &Replica, arrived: &Waiting) -> bool {
+        let Plaintext::Payment(body) = &arrived.plaintext else { return false };
+        let (id, sale) = (arrived.entry.id(), self.sale_of(arrived));
+        if sale.is_some_and(|sale| self.parts_of(&sale).iter().any(|part| part.is_refused())) {
+            return true;
+        }
         let request = self.requests.get(&body.request);
         let Some(answered) = request.and_then(|request| request.answered) else { return false };
-        let first = self.records.get(&answered).filter(|first| first.id != *id);
+        let first = self.records.get(&answered).filter(|_| !self.is_one(&id, sale, &answered));
         // Of one that may come to nothing nobody gives the other away.
         let stands = |first: &Record| {
             matches!(first.state, PaymentState::Received | PaymentState::Settled)

@@ -14,6 +14,7 @@ mod forks;
 mod links;
 mod news;
 mod outcomes;
+mod parts;
 mod payments;
 mod refunds;
 mod renewal;

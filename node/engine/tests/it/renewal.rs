@@ -13,7 +13,7 @@ use hundi_ledger::record::checkpoint::{Live, Outcome};
 use hundi_ledger::replica::{Key, Shelf};
 use hundi_ledger::request::PaymentRequest;
 
-const PHONE: u8 = 1;
+pub(crate) const PHONE: u8 = 1;
 const HALF: u64 = 500;
 const HOUR: u32 = 3_600;
 
@@ -27,7 +27,7 @@ fn half(world: &World, serial: u16, at: u32, first_sequence: u32) -> Vec<u8> {
 }
 
 /// A phone with both halves, a payee that knows them, and a neighbour who knows nobody.
-fn village() -> World {
+pub(crate) fn village() -> World {
     let mut world = World::new();
     let (phone, payee) = (world.add(PHONE, 0), world.add(2, 0));
     world.add_relay();
@@ -39,7 +39,7 @@ fn village() -> World {
     world
 }
 
-fn left(world: &World) -> Vec<(u16, u64)> {
+pub(crate) fn left(world: &World) -> Vec<(u16, u64)> {
     let device = &world.devices[0];
     let balance = device.engine.balance(world.now(), &device.store).unwrap();
     balance.grants.iter().map(|grant| (grant.serial.0, grant.left.minor())).collect()

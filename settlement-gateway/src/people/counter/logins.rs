@@ -8,7 +8,7 @@ use crate::problem::{Body, Problem};
 use crate::register::holders::{self, Holder, Phone, State as Standing};
 use crate::register::{Register, logins};
 use crate::service::accounts;
-use crate::service::customer::{OF_OWNER, logged_in};
+use crate::service::customer::{OF_OWNER, SCANNED, logged_in, scanned};
 use crate::service::logins::choose_password;
 use crate::service::secret;
 use crate::wire::passkeys::PasskeyLogin;
@@ -18,7 +18,7 @@ use axum::http::StatusCode;
 use axum::{Extension, Json};
 use hundi_api::Done;
 use hundi_api::counter::{
-    Applied, Apply, DeviceLogin, Holder as Told, Login, NewPassword, PhoneLogin,
+    Applied, Apply, DeviceLogin, Holder as Told, Login, LoginCode, NewPassword, PhoneLogin,
 };
 use hundi_api::people::Question;
 use hundi_node::money::parse_currency;
@@ -27,11 +27,15 @@ use utoipa::ToSchema;
 
 /// For how long a login lasts, seconds: a month, on one's own phone.
 const LOGIN_SECONDS: u64 = 30 * 24 * 3_600;
+/// The same for one that a wallet has scanned: a day's work, on a computer that may be somebody else's.
+const SCANNED_SECONDS: u64 = 12 * 3_600;
 /// People who wait for the bank's decision: beyond it, the bank's staff has to catch up first.
 const WAITING_MAX: u64 = 1_000;
 
 /// What a device signs to log in.
 const ABOUT: &str = "login";
+/// How the code of a login begins. It is no link: nobody is to be sent one.
+const CODE: &str = "HUNDI-LOGIN:";
 
 pub(super) async fn apply(
     State(people): Here,
@@ -107,7 +111,15 @@ pub(super) async fn by_device(
 ) -> Result<Json<Login>, Problem> {
     let DeviceLogin { author, at, signature } = body;
     let question = Question { author, at, about: Some(ABOUT.to_owned()), signature };
-    let (_, customer) = asks(&people, &question).await?;
+    let login = begin(&people, owner_of(&people, &question).await?, "").await?;
+    // A phone that was stopped in this moment, with all logins, does not get a new one.
+    asks(&people, &question).await?;
+    Ok(login)
+}
+
+/// What the register knows the logins of a device's owner by.
+async fn owner_of(people: &People, question: &Question) -> Result<String, Problem> {
+    let (_, customer) = asks(people, question).await?;
     let known = people.app.registered(move |register| {
         Ok((holders::holder_of(register, &customer)?, holders::is_shut(register, &customer)?))
     });
@@ -117,11 +129,40 @@ pub(super) async fn by_device(
         return Err(Problem::new(StatusCode::FORBIDDEN, detail).because("no-login"));
     }
     let holder = holder.filter(|holder| holder.state == Standing::Active);
-    let key = holder.map_or_else(|| format!("account:{customer}"), |it| it.key());
-    let login = begin(&people, key, "").await?;
-    // A phone that was stopped in this moment, with all logins, does not get a new one.
-    asks(&people, &question).await?;
-    Ok(login)
+    Ok(holder.map_or_else(|| format!("account:{customer}"), |it| it.key()))
+}
+
+/// Nothing is kept of a code that nobody scans.
+pub(super) async fn code() -> Result<Json<LoginCode>, Problem> {
+    let token = format!("{SCANNED}{}", secret()?);
+    let code = format!("{CODE}{}", blake3::hash(token.as_bytes()));
+    Ok(Json(LoginCode { token, code }))
+}
+
+/// A wallet has scanned a code: whoever shows it is logged in, and may do what the wallet's own login may.
+pub(in crate::people) async fn by_code(
+    State(people): Here,
+    Body(question): Body<Question>,
+) -> Result<Json<Done>, Problem> {
+    let key = owner_of(&people, &question).await?;
+    let code = question.about.as_deref().and_then(|about| about.strip_prefix(CODE));
+    let code = code.and_then(|code| code.parse().ok());
+    let hash = scanned(&code.ok_or_else(|| Problem::input("scan the code on the bank's page"))?);
+    let is_own = people.app.registered(move |register| {
+        logins::log_in(register, &key, hash, (now(), now() + SCANNED_SECONDS))?;
+        Ok(logins::logged_in(register, hash, now())?.is_some_and(|(who, _)| who == key))
+    });
+    if !is_own.await? {
+        let detail = "this code was used: load the page again, and scan the new one";
+        return Err(Problem::conflict(detail).because("code-used"));
+    }
+    // A phone that was stopped in this moment, with all logins, leaves none behind.
+    if let Err(stopped) = asks(&people, &question).await {
+        people.app.registered(move |register| logins::log_out(register, hash)).await?;
+        people.app.desk.logins_changed();
+        return Err(stopped);
+    }
+    Ok(Json(Done {}))
 }
 
 pub(super) async fn by_passkey(

@@ -160,7 +160,7 @@ async fn pay_now(
 }
 
 /// Entries prove themselves, whoever brings them; how many there can be is bounded by the length of a request.
-fn entries(texts: &[String]) -> Result<Vec<Vec<u8>>, Problem> {
+pub(super) fn entries(texts: &[String]) -> Result<Vec<Vec<u8>>, Problem> {
     let read = texts.iter().map(|text| HEXLOWER_PERMISSIVE.decode(text.as_bytes()));
     read.collect::<Result<_, _>>().map_err(|_| {
         let detail = "send the entries as the device has answered them, in hexadecimal digits";

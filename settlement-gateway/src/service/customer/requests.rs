@@ -2,18 +2,20 @@
 
 use super::Who::Anybody;
 use super::key::Kind;
-use super::payments::{check_open, is_shop};
+use super::payments::{check_open, entries, is_shop};
 use super::{Call, Command, Customer, open_account, payees};
 use crate::clock::now;
-use crate::problem::Problem;
+use crate::problem::{Body, Problem, Said};
+use crate::register::Register;
 use crate::register::counter::{self, Request as Held};
 use crate::service::cash::memo;
 use crate::service::command::{act, change, find};
 use crate::service::money::{Transfer, key_used, transfer};
 use crate::service::{Service, parse, transfers};
-use hundi_api::counter::{Answered, AskFor, Payment, Request, Requests};
+use hundi_api::counter::{Accept, Answered, AskFor, Payment, Request, Requests};
 use hundi_journal::account::CustomerId;
 use hundi_ledger::money::Amount;
+use hundi_node::api::described::told;
 use hundi_node::api::window::Window;
 use hundi_node::money::parse_currency;
 use std::cmp::Reverse;
@@ -22,7 +24,8 @@ pub(super) fn commands() -> Vec<Command> {
     vec![
         find("/v1/requests", "Who asks whom for money.", list),
         change(Anybody, "/v1/requests", "Ask somebody for money.", ask).keyed(Kind::Request),
-        act(Anybody, "/v1/requests/{id}/accept", "Pay what was asked for.", accept),
+        change(Anybody, "/v1/requests/{id}/accept", "Pay what was asked for.", accept)
+            .or_nothing(told::<Said<Accept>, Body<Payment>>),
         act(Anybody, "/v1/requests/{id}/decline", "Say no.", decline),
         act(Anybody, "/v1/requests/{id}/withdraw", "Take a request back.", withdraw),
     ]
@@ -118,8 +121,25 @@ async fn list(Call { app, by: me, .. }: Call, window: Window) -> Result<Requests
     Ok(Requests { requests, next })
 }
 
+/// What an account is asked for and can still pay, the newest first.
+pub(crate) async fn waiting(app: &Service, account: CustomerId) -> Result<Requests, Problem> {
+    let found = move |register: &dyn Register| counter::requests(register, &account, REQUESTS_MAX);
+    let mut requests = Vec::new();
+    for request in app.registered(found).await? {
+        if request.payer == account && request.state == "open" && request.expires > now() {
+            requests.push(as_seen(app, request, true).await?);
+        }
+    }
+    Ok(Requests { requests, next: None })
+}
+
 async fn render(app: &Service, me: &Customer, request: Held) -> Result<Request, Problem> {
-    let incoming = me.accounts.iter().any(|(own, _)| *own == request.payer);
+    let incoming = me.has(&request.payer);
+    as_seen(app, request, incoming).await
+}
+
+/// A request as one side sees it: its payer, if it is `incoming`.
+async fn as_seen(app: &Service, request: Held, incoming: bool) -> Result<Request, Problem> {
     let other = if incoming { request.payee } else { request.payer };
     let name = open_account(app, other).await?.map(|row| row.name).unwrap_or_default();
     let state = match &*request.state {
@@ -174,10 +194,10 @@ fn over(state: Answered) -> Problem {
 }
 
 /// Pays what was asked for: once, however often it is accepted.
-async fn accept(Call { app, by: me, at: id, .. }: Call) -> Result<Payment, Problem> {
+async fn accept(Call { app, by: me, at: id, .. }: Call, body: Accept) -> Result<Payment, Problem> {
     let (request, state) = own(&app, &me, &id, |request| request.payer).await?;
     let paid = match transfers::read(&app, request.id).await {
-        Err(none) if none.is_missing() => pay(&app, &me, &request, state).await?,
+        Err(none) if none.is_missing() => pay(&app, &me, &request, state, &body).await?,
         // Whoever got no answer hears it, whatever was changed since at the bank.
         paid => paid?,
     };
@@ -190,6 +210,7 @@ async fn pay(
     me: &Customer,
     request: &Held,
     state: Answered,
+    body: &Accept,
 ) -> Result<Payment, Problem> {
     match state {
         Answered::Open => check_open(app, request.payee).await?,
@@ -203,7 +224,7 @@ async fn pay(
         currency: parse_currency(&request.currency).map_err(Problem::conflict)?,
         amount: Amount::new(request.amount)?,
         memo: Some(request.memo.clone()).filter(|memo| !memo.is_empty()),
-        recalled: Vec::new(),
+        recalled: entries(&body.entries)?,
     };
     transfer(app, me, &paid).await
 }

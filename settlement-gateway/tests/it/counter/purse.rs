@@ -2,7 +2,7 @@
 
 use super::{PASSWORD, customer};
 use crate::client::Api;
-use crate::gateway::{Running, audited, balance, init, open};
+use crate::gateway::{Running, audited, balance, device, init, open};
 use data_encoding::HEXLOWER;
 use hundi_people::{Made, Payee, Person};
 use serde_json::{Value, json};
@@ -140,6 +140,69 @@ async fn customers_do_not_read_who_is_behind_a_device_without_a_name() {
         let told = &owner.read(&list)["payments"][0];
         assert_eq!(told["amount_minor"], 700);
         assert!(told["other_name"].is_null() && told["other_account"].is_null(), "{told}");
+    });
+    asked.await;
+    gateway.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_staff_hears_of_money_that_comes_to_a_closed_account() {
+    let dir = tempfile::tempdir().unwrap();
+    let (gateway, _people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
+    let asked = gateway.with(move |bank| {
+        let (mut mala, _) = open(bank, "Mala", 11, 5_000, 4_000);
+        let opened = bank.ok("/v1/accounts", &json!({ "name": "Zoya", "currency": "INR" }));
+        let (zoya, account) = (device(bank, 12), opened["account"].as_str().unwrap());
+        let (author, sealing) = (zoya.author.to_string(), zoya.sealing.public().to_string());
+        let enrolment =
+            json!({ "account": account, "author": author, "sealing_key": sealing, "limit_minor": 0 });
+        bank.ok("/v1/grants", &enrolment);
+        let late = mala.pay(&zoya, 1_250);
+        bank.ok(&format!("/v1/accounts/{account}/close"), &json!({}));
+        let holding = || bank.read("/v1/closed-accounts")["accounts"].clone();
+        assert_eq!(holding(), json!([]));
+        bank.submit(&[late.item]);
+        assert_eq!(
+            [&holding()[0]["account"], &holding()[0]["balance_minor"]],
+            [&json!(account), &json!(1_250)]
+        );
+        bank.ok(
+            "/v1/operations",
+            &json!({ "kind": "withdraw", "account": account, "amount_minor": 1_250 }),
+        );
+        assert_eq!(holding(), json!([]));
+    });
+    asked.await;
+    gateway.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_login_begins_when_a_wallet_has_scanned_its_code_and_ends_with_the_phone() {
+    let dir = tempfile::tempdir().unwrap();
+    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
+    let asked = gateway.with(move |bank| {
+        let (device, asha, _) = with_50(bank, &people, 11);
+        let made = people.ok("/v1/logins/code", &json!({}));
+        let laptop = people.with_token(made["token"].as_str().unwrap());
+        assert_eq!(laptop.get("/v1/me").0, 401);
+        let at = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
+        let scan = |about: &str| {
+            let signature = device.inquire(people.base(), about, at).to_string();
+            let author = device.author.to_string();
+            let question =
+                json!({ "author": author, "at": at, "about": about, "signature": signature });
+            people.post("/v1/account/login", &question).0
+        };
+        let code = made["code"].as_str().unwrap();
+        assert_eq!([&code[..40], code, code].map(scan), [400, 200, 200]);
+        assert_eq!(laptop.read("/v1/me")["name"], "Asha");
+        assert_eq!(
+            people.with_token(code).get("/v1/me").0,
+            401,
+            "whoever sees the code has nothing"
+        );
+        asha.ok(&format!("/v1/devices/{}/freeze", device.author), &json!({}));
+        assert_eq!(laptop.get("/v1/me").0, 401);
     });
     asked.await;
     gateway.stop().await;

@@ -52,10 +52,16 @@ impl World {
         if !self.nodes[node as usize].is_honest() {
             return;
         }
-        self.note(node, id);
-        self.witness.told_signed(&id);
-        if let Some(known) = self.truth.payments.get_mut(&id) {
-            (known.signed, known.payee) = (true, Some(payee));
+        let device = &self.nodes[node as usize].device;
+        let view = device.engine.as_ref().and_then(|engine| engine.payment(&id, &device.disk));
+        let parts = view.map(|view| view.parts).filter(|parts| !parts.is_empty());
+        self.counters.in_parts += u64::from(parts.is_some());
+        for id in parts.unwrap_or_else(|| vec![id]) {
+            self.note(node, id);
+            self.witness.told_signed(&id);
+            if let Some(known) = self.truth.payments.get_mut(&id) {
+                (known.signed, known.payee) = (true, Some(payee));
+            }
         }
     }
 

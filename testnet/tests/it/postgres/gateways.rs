@@ -14,6 +14,7 @@ use hundi_testnet::town::answers::{Account, Audit, Identity};
 use hundi_testnet::town::paths::Binaries;
 use hundi_testnet::town::postgres::Server;
 use hundi_testnet::town::process::{Process, Starting, first_listening, pause, run_json};
+use hundi_testnet::town::world::own_address;
 use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};
 use std::fs;
@@ -221,6 +222,49 @@ fn two_gateways_outlive_their_database_and_each_other() {
     let args = ["audit", "--store", &url(bank.server.dir())];
     let audit: Audit = run_json(&bank.binaries.gateway, &dirs[1], &args).unwrap();
     assert_eq!((audit.findings, audit.settled), (Vec::new(), made.len() as u64));
+}
+
+/// What a phone has recalled reaches one gateway, and its order both, with and without the entry.
+#[test]
+fn two_gateways_one_order() {
+    let bank = Bank::found();
+    let addresses = NAMES.map(|_| own_address());
+    let gateways = [0, 1].map(|at| {
+        let settings = bank.dir(NAMES[at]).join("gateway.toml");
+        let page = bank.dir("page");
+        fs::create_dir_all(&page).unwrap();
+        for name in ["index.html", "hundi.wasm", "keeper.js"] {
+            fs::write(page.join(name), "\"THE SET\"").unwrap();
+        }
+        let people = format!("people = \"{}\"\npeople_page = {page:?}\n", addresses[at]);
+        fs::write(&settings, fs::read_to_string(&settings).unwrap() + &people).unwrap();
+        bank.start(NAMES[at])
+    });
+    let staff = gateways[0].client();
+    let [(mut phone, from), (_, to)] = [9, 10].map(|seed| enrol(staff, seed));
+    let post = |at: usize, path: &str, token: &str, body: &Value| -> Value {
+        let asked = ureq::post(format!("http://{}{path}", addresses[at]));
+        let asked = asked.header("authorization", format!("Bearer {token}"));
+        let answer = asked.header("idempotency-key", "rice").send_json(body);
+        answer.unwrap().body_mut().read_json().unwrap()
+    };
+    let holder = json!({ "account": from, "phone": "+91 98765 43210", "tier": 1 });
+    let link: Value = staff.post("/v1/holders", &holder).unwrap();
+    let secret = link["url"].as_str().unwrap().split_once("#set=").unwrap().1;
+    let chosen = json!({ "secret": secret, "password": "correct horse battery" });
+    let login = post(0, "/v1/passwords", "", &chosen);
+
+    let own = Payee::from(&phone);
+    let recalled = phone.pay(own, 3_000);
+    let entries = [data_encoding::HEXLOWER.encode(&recalled.item)];
+    hand_in(&bank.dir("a"), &[recalled]).unwrap();
+    let paid = [(1, json!([])), (0, json!(entries)), (1, json!(entries))].map(|(at, entries)| {
+        let order = json!({ "to": to, "amount_minor": 3_000, "entries": entries });
+        post(at, "/v1/payments", login["token"].as_str().unwrap(), &order)["id"].clone()
+    });
+    assert!(paid.iter().all(|id| id.is_string() && *id == paid[0]), "{paid:?}");
+    let held = [from, to].map(|it| staff.get::<Account>(&format!("/v1/accounts/{it}")).unwrap());
+    assert_eq!(held.map(|it| it.balance_minor), [0, 3_000]);
 }
 
 /// Whoever looks whether a device is to get a grant, at whichever gateway, finds the books as they are.

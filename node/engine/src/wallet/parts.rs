@@ -1,0 +1,165 @@
+//! A sum that no single promise can be is paid in parts: entries that follow each other, and say so. Their payee takes all or none.
+
+use super::record::Record;
+use super::{Purpose, Waiting, Wallet};
+use crate::step::Step;
+use alloc::vec::Vec;
+use borsh::{BorshDeserialize, BorshSerialize};
+use hundi_ledger::body::{Part, Plaintext};
+use hundi_ledger::id::{AuthorId, Hash, RequestId};
+use hundi_ledger::limits::PAYMENT_PARTS_MAX;
+use hundi_ledger::log::Log;
+use hundi_ledger::money::Amount;
+use hundi_ledger::record::entry::Kind;
+use hundi_ledger::record::grant::Grant;
+use hundi_ledger::record::proof::Claim;
+use hundi_ledger::replica::{Replica, Shelf};
+use hundi_ledger::verdict::payer::{self, SpendError};
+
+/// What the parts of one payment have in common.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, BorshSerialize, BorshDeserialize)]
+pub(super) struct Sale {
+    pub(super) payer: AuthorId,
+    pub(super) request: RequestId,
+    /// The sequence number of its first part.
+    pub(super) first: u32,
+    pub(super) whole: Amount,
+}
+
+/// Under it and an entry's id is stored which sale that is a part of.
+pub(super) const PART_PREFIX: &[u8] = b"part/";
+
+impl Wallet {
+    /// The parts that pay as much as they can of a sum, the older grant first. The bank's bound for one payment holds for all
+    /// together.
+    pub(super) fn parts_for(
+        &self,
+        replica: &Replica,
+        shelf: &dyn Shelf,
+        sum: Amount,
+        now: u32,
+    ) -> Vec<(Grant, Amount)> {
+        let mut log = self.log.clone();
+        let in_use = payer::grants_in_use(replica, shelf, &log, now);
+        let bounds = in_use.iter().filter(|grant| grant.cap < grant.limit).map(|grant| grant.cap);
+        let (mut rest, mut parts) = (bounds.fold(sum, Amount::min), Vec::new());
+        while !rest.is_zero() && parts.len() < PAYMENT_PARTS_MAX {
+            let most = |grant: &Grant| {
+                let most = rest.min(payer::left(&log, grant));
+                match payer::may_promise(replica, shelf, &log, grant, most) {
+                    Ok(()) if !grant.is_bearer() => most,
+                    Err(SpendError::Unsettled { cap, .. }) if !grant.is_bearer() => cap,
+                    _ => Amount::ZERO,
+                }
+            };
+            let grants = payer::grants_in_use(replica, shelf, &log, now).into_iter();
+            let next = grants.map(|grant| (grant, most(grant))).find(|(_, part)| !part.is_zero());
+            let Some((grant, part)) = next else { break };
+            if !self.as_if_signed(&mut log, grant, part) {
+                break;
+            }
+            rest = rest.sub(part).unwrap_or_default();
+            parts.push(((***grant).clone(), part));
+        }
+        parts
+    }
+
+    /// Fails unless these sums can be promised one after another.
+    pub(super) fn can_promise(
+        &self,
+        step: &Step<'_>,
+        replica: &Replica,
+        mut sums: impl Iterator<Item = Amount>,
+    ) -> Result<(), SpendError> {
+        let mut log = self.log.clone();
+        sums.try_for_each(|sum| {
+            let grant = payer::grant_for(replica, step, &log, sum, step.now())?;
+            self.as_if_signed(&mut log, grant, sum).then_some(()).ok_or(SpendError::NoGrant)
+        })
+    }
+
+    /// Has a copy of the log go on as it would after such a promise; false if it cannot.
+    fn as_if_signed(&self, log: &mut Log, grant: &Grant, sum: Amount) -> bool {
+        let header = log.draft(Kind::PAYMENT, grant.serial, sum, 0);
+        header.is_ok_and(|header| log.append(Claim::of(&header, header.id(&self.network))))
+    }
+
+    /// The sale of which an entry that has arrived is a part. One that would make it more than it says, or pays another sum than was
+    /// asked for, stands alone.
+    pub(super) fn sale_of(&self, arrived: &Waiting) -> Option<Sale> {
+        if let Some(sale) = self.parts.get(&arrived.entry.id()) {
+            return Some(*sale);
+        }
+        let Plaintext::Payment(body) = &arrived.plaintext else { return None };
+        let (header, Part { place, whole }) = (arrived.entry.header(), Part::read(body.group?)?);
+        let first = header.sequence().checked_sub(place.into())?;
+        let sale = Sale { payer: header.author, request: body.request, first, whole };
+        let asked = self.requests.get(&body.request).and_then(|request| request.amount);
+        let before = self.parts_of(&sale);
+        let fits = total(&before).add(header.amount).is_ok_and(|all| all <= whole)
+            && before.iter().all(|part| part.sequence() != header.sequence());
+        (fits && header.amount < whole && asked.is_none_or(|asked| asked == whole)).then_some(sale)
+    }
+
+    /// Notes for good that an entry is a part of a sale.
+    pub(super) fn join(&mut self, step: &mut Step<'_>, id: Hash, sale: Sale) {
+        step.put_state([PART_PREFIX, &id.0].concat(), &sale);
+        self.index_part(id, sale);
+    }
+
+    pub(super) fn index_part(&mut self, id: Hash, sale: Sale) {
+        self.parts.insert(id, sale);
+        self.sales.entry(sale).or_default().insert(id);
+    }
+
+    /// Forgets that, with the entry.
+    pub(super) fn leave(&mut self, step: &mut Step<'_>, id: &Hash) {
+        let Some(sale) = self.parts.remove(id) else { return };
+        step.delete_state([PART_PREFIX, &id.0].concat());
+        if self.sales.get_mut(&sale).is_some_and(|parts| parts.remove(id) && parts.is_empty()) {
+            self.sales.remove(&sale);
+        }
+    }
+
+    /// The parts of a sale that are here, in their order.
+    pub(super) fn parts_of(&self, sale: &Sale) -> Vec<&Record> {
+        let ids = self.sales.get(sale).into_iter().flatten();
+        let mut parts: Vec<&Record> = ids.filter_map(|id| self.records.get(id)).collect();
+        parts.sort_unstable_by_key(|part| part.sequence());
+        parts
+    }
+
+    /// Whether a part of a sale has not arrived.
+    pub(super) fn lacks_part(&self, sale: &Sale) -> bool {
+        total(&self.parts_of(sale)) < sale.whole
+    }
+
+    /// An entry and those that were signed with it, in their order: the parts of a payment, or what returns them.
+    pub(super) fn together<'a>(&'a self, record: &'a Record) -> Vec<&'a Record> {
+        let (paid, is_refund) = match &record.purpose {
+            Purpose::Refund { original } => (original, true),
+            _ => (&record.id, false),
+        };
+        let Some(sale) = self.parts.get(paid) else { return alloc::vec![record] };
+        let parts = self.parts_of(sale);
+        if !is_refund {
+            return parts;
+        }
+        let signed = |it: &Record| (it.author(), it.signed.header.time);
+        let refunds = parts.iter().filter_map(|part| self.refunds.get(&part.id)).flatten();
+        let refunds = refunds.filter_map(|id| self.records.get(id));
+        let mut refunds: Vec<&Record> = refunds.filter(|it| signed(it) == signed(record)).collect();
+        refunds.sort_unstable_by_key(|refund| refund.sequence());
+        refunds
+    }
+}
+
+/// What entries move together.
+pub(super) fn total(records: &[&Record]) -> Amount {
+    sum(records.iter().map(|record| record.sum))
+}
+
+/// A sum that is only compared or shown: beyond the largest one it stays that.
+pub(super) fn sum(amounts: impl Iterator<Item = Amount>) -> Amount {
+    amounts.fold(Amount::ZERO, |sum, amount| sum.add(amount).unwrap_or(Amount::MAX))
+}

@@ -1,0 +1,250 @@
+//! A sum that takes both halves of a limit is paid in parts, and its payee takes all of them or none.
+
+use crate::bank::{amount, author};
+use crate::renewal::{PHONE, left, village};
+use crate::world::{Over, World, pay_with};
+use hundi_engine::ask::{self, Ask};
+use hundi_engine::output::PayError;
+use hundi_engine::{Command, Input};
+use hundi_ledger::codec::{List, Text};
+use hundi_ledger::id::{Hash, RequestId, Serial};
+use hundi_ledger::record::checkpoint::{Live, Outcome};
+use hundi_ledger::record::receipt::PayeeVerdict;
+use hundi_ledger::replica::{Key, Shelf};
+use hundi_ledger::request::PaymentRequest;
+
+/// The entries that pay a device, in their order: sum and state.
+fn incoming(world: &World, device: usize) -> Vec<(u64, &'static str)> {
+    let mut all: Vec<_> = world.history(device).into_iter().filter(|it| !it.outgoing).collect();
+    all.sort_by_key(|it| it.sequence);
+    all.iter().map(|it| (it.sum.minor(), it.state.word())).collect()
+}
+
+/// A sale of 800 that was paid, and its two parts: 500 and 300. The payee has neither.
+fn sale() -> (World, PaymentRequest, [Hash; 2]) {
+    let mut world = village();
+    let request = world.request(1, 800);
+    let id = world.pay(0, &request);
+    let parts = world.view(0, &id).parts.try_into().unwrap();
+    (world, request, parts)
+}
+
+/// Brings the payee one part, and nothing else.
+fn bring(world: &mut World, part: &Hash) {
+    let payer = &world.devices[0];
+    let bytes = payer.engine.offer_of(part, &payer.store).unwrap();
+    let link = world.connect(2, 1, Over::Payment);
+    world.input(1, Input::Message { link, bytes });
+    world.cut(link);
+}
+
+/// Tells the payee that the bank has settled both parts, and brings it those of them.
+fn settle(world: &mut World, [first, second]: [Hash; 2], brought: &[Hash]) {
+    let named = [(0, first, Outcome::Settled), (1, second, Outcome::Settled)];
+    let told = world.bank.checkpoint_with(author(PHONE), 1, Some((1, second)), &named, |told| {
+        let live = [(1, 500), (2, 300)].map(|(serial, total)| Live {
+            serial: Serial(serial),
+            total: amount(total),
+            settled: amount(total),
+        });
+        (told.live, told.carry_to) = (List::new(live.to_vec()).unwrap(), 65);
+    });
+    world.publish(1, vec![told]);
+    for id in brought {
+        let entry = world.devices[0].store.item(&Key::entry(author(PHONE), *id)).unwrap();
+        world.publish(1, vec![entry]);
+    }
+}
+
+fn withdraw(world: &mut World, request: &PaymentRequest) -> Option<Hash> {
+    let answer = world.command(1, Command::Withdraw(ask::Withdraw { request: request.request }));
+    ask::Withdraw::read(answer).unwrap()
+}
+
+fn are_refused(world: &World, parts: &[Hash]) -> bool {
+    parts.iter().all(|id| world.view(1, id).verdict.is_some_and(|it| it != PayeeVerdict::Accepted))
+}
+
+#[test]
+fn whole_limit_in_one_gesture() {
+    for (sum, parts) in [(500, &[500][..]), (501, &[500, 1]), (1_000, &[500, 450, 50])] {
+        let mut world = village();
+        let request = world.request(1, sum);
+        let id = world.pay(0, &request);
+        world.crash(0);
+        assert_eq!(world.pay(0, &request), id, "asking twice pays once");
+        world.meet(0, 1, 60);
+        let received: Vec<_> = parts.iter().map(|part| (*part, "received")).collect();
+        assert_eq!(incoming(&world, 1), received);
+        assert_eq!(left(&world).iter().map(|it| it.1).sum::<u64>(), 1_000 - sum);
+        assert!(!world.devices[1].engine.awaits_payment(&request.request, world.now()));
+    }
+}
+
+#[test]
+fn what_a_phone_says_it_can_pay_it_can_and_no_more() {
+    for (before, most) in [(0, 1_000), (3, 920), (5, 750), (7, 430)] {
+        let mut world = village();
+        for _ in 0..before {
+            let request = world.request(1, 10);
+            world.pay(0, &request);
+        }
+        assert_eq!(world.balance(0).in_parts, amount(most));
+        let (more, all) = (world.request(1, most + 1), world.request(1, most));
+        assert!(world.try_pay(0, &more).is_err());
+        world.pay(0, &all);
+        world.meet(0, 1, 60);
+        let got = incoming(&world, 1).into_iter().filter(|it| it.1 == "received");
+        assert_eq!(got.map(|it| it.0).sum::<u64>(), 10 * before + most);
+    }
+}
+
+#[test]
+fn one_part_alone_waits() {
+    for order in [[0, 1], [1, 0]] {
+        let (mut world, _, parts) = sale();
+        bring(&mut world, &parts[order[0]]);
+        world.crash(1);
+        let alone = world.view(1, &parts[order[0]]);
+        assert_eq!((alone.state.word(), alone.lacks_part), ("delivered", true));
+        bring(&mut world, &parts[order[1]]);
+        assert_eq!(incoming(&world, 1), [(500, "received"), (300, "received")]);
+    }
+}
+
+#[test]
+fn bank_decides_while_payee_is_away() {
+    let (mut world, request, parts) = sale();
+    world.pass(2 * 3_600);
+    settle(&mut world, parts, &parts);
+    assert_eq!(incoming(&world, 1), [(500, "settled"), (300, "settled")]);
+    assert!(withdraw(&mut world, &request).is_some(), "the sale is paid");
+    assert!(parts.iter().all(|id| world.view(1, id).verdict.is_none()));
+}
+
+#[test]
+fn taken_back_between() {
+    let (mut world, request, parts) = sale();
+    bring(&mut world, &parts[0]);
+    assert_eq!(withdraw(&mut world, &request), None);
+    world.meet(0, 1, 60);
+    assert!(are_refused(&world, &parts));
+
+    // Also what the bank has settled.
+    let (mut world, request, parts) = sale();
+    settle(&mut world, parts, &parts[..1]);
+    assert_eq!(withdraw(&mut world, &request), None);
+    settle(&mut world, parts, &parts[1..]);
+    assert!(are_refused(&world, &parts));
+}
+
+#[test]
+fn one_settled_part_does_not_pay_a_sale_of_any_sum() {
+    let mut world = village();
+    let request = world.try_request(1, None, false).unwrap();
+    let id =
+        ask::Pay::read(world.command(0, pay_with(&request, Some(800), false))).unwrap().unwrap();
+    let parts: [Hash; 2] = world.view(0, &id).parts.try_into().unwrap();
+    settle(&mut world, parts, &parts[..1]);
+    assert_eq!(withdraw(&mut world, &request), None);
+    assert!(are_refused(&world, &parts[..1]));
+}
+
+#[test]
+fn expired_with_a_part_missing() {
+    let (mut world, _, parts) = sale();
+    bring(&mut world, &parts[0]);
+    world.pass(3_700);
+    assert!(are_refused(&world, &parts[..1]));
+    settle(&mut world, parts, &parts[1..]);
+    assert!(are_refused(&world, &parts));
+}
+
+#[test]
+fn two_payers() {
+    let (mut world, request, parts) = sale();
+    let other = world.add(3, 10_000);
+    bring(&mut world, &parts[0]);
+    let paid = world.pay(other, &request);
+    world.meet(other, 1, 60);
+    world.meet(0, 1, 60);
+    assert_eq!(world.word(other, &paid), "received");
+    assert!(are_refused(&world, &parts));
+}
+
+/// A copy of the phone has spent the second half, and the payee has heard of that.
+#[test]
+fn one_part_refused() {
+    let mut world = village();
+    let copy = world.add_copy(0);
+    let (request, other) = (world.request(1, 800), world.request(1, 700));
+    let id = world.pay(0, &request);
+    let parts = world.view(0, &id).parts;
+    bring(&mut world, &parts[0]);
+    world.pay(copy, &other);
+    world.meet(copy, 1, 60);
+    bring(&mut world, &parts[1]);
+    assert!(are_refused(&world, &parts));
+}
+
+#[test]
+fn parts_of_another_sum_than_was_asked_are_refused_at_once() {
+    let mut world = village();
+    let request = world.request(1, 900);
+    let id = world.pay(0, &PaymentRequest { amount: Some(amount(800)), ..request });
+    bring(&mut world, &id);
+    assert_eq!(world.view(1, &id).verdict, Some(PayeeVerdict::RefusedMismatch));
+}
+
+#[test]
+fn a_payee_of_an_earlier_version_gets_no_parts() {
+    let mut world = village();
+    for request in [RequestId([7; 8]), RequestId([7; 8]).standing()] {
+        let request = PaymentRequest { request, ..world.request(1, 800) };
+        assert_eq!(world.try_pay(0, &request), Err(PayError::Limit { left: amount(500) }));
+    }
+}
+
+#[test]
+fn a_code_on_the_wall_takes_parts() {
+    let mut world = village();
+    let wall = world.try_request(1, None, true).unwrap();
+    for sum in [600, 100] {
+        world.command(0, pay_with(&wall, Some(sum), true));
+    }
+    world.meet(0, 1, 60);
+    assert_eq!(incoming(&world, 1), [(500, "received"), (100, "received"), (100, "received")]);
+    let parts = world.history(1).into_iter().filter(|it| !it.outgoing).map(|it| it.parts.len());
+    assert_eq!(parts.collect::<Vec<_>>(), [0, 2, 2]);
+}
+
+#[test]
+fn the_banks_bound_for_one_payment_holds_for_all_parts_together() {
+    let mut world = World::new();
+    let (phone, _) = (world.add(PHONE, 0), world.add(2, 0));
+    let mut grant = world.bank.grant(author(PHONE), crate::bank::sealing(PHONE), 1, 1_000);
+    grant.cap = amount(300);
+    let records = vec![world.grant(PHONE, 0, 0), world.bank.granted(grant)];
+    world.publish(phone, records);
+    let request = world.request(1, 301);
+    assert_eq!(world.try_pay(phone, &request), Err(PayError::Cap { cap: amount(300) }));
+    assert_eq!(world.balance(phone).in_parts, amount(300));
+}
+
+#[test]
+fn refund_of_parts() {
+    let (mut world, _, [id, _]) = sale();
+    world.meet(0, 1, 60);
+    let refund = |world: &mut World, sum: Option<u64>, returned| {
+        let (sum, returned, memo) = (sum.map(amount), amount(returned), Text::default());
+        let answer = world.command(1, ask::Refund { payment: id, sum, returned, memo }.into());
+        world.meet(0, 1, 60);
+        ask::Refund::read(answer).unwrap()
+    };
+    assert!(refund(&mut world, Some(801), 0).is_err());
+    let first = refund(&mut world, Some(600), 0).unwrap();
+    assert_eq!(world.view(0, &first).parts.len(), 2, "its payee sees one refund, too");
+    assert!(refund(&mut world, Some(600), 0).is_err(), "asking twice returns nothing twice");
+    refund(&mut world, None, 600).unwrap();
+    assert_eq!(incoming(&world, 0), [(500, "received"), (100, "received"), (200, "received")]);
+}

@@ -1,0 +1,114 @@
+// Getting paid: the code of a sale, the code on the wall, and reading the payer's screen.
+
+import { html, useEffect, useState } from "/page/vendor/preact.js";
+import { markTold } from "/page/arrived.js";
+import { Code, Copy, Scanner, isPayment } from "/page/codes.js";
+import { ask, shows } from "/page/device.js";
+import { TAGS, fill } from "/page/languages.js";
+import { Back, Bar, Dock, Icon, Sum } from "/page/parts.js";
+import { bankNow, called, sureness } from "/page/payment.js";
+import { begin, cancelled, end, noteCancelled, openSale, pays, takeBack } from "/page/sale.js";
+import { clock, date, say } from "/page/words.js";
+
+/** For how long a code on the wall can be paid, seconds. */
+const POSTER_S = 365 * 86_400;
+
+/** What payers read of this device: the name that the bank has checked, or its number. */
+function useOwn({ uri }) {
+  const [own, setOwn] = useState({});
+  useEffect(() => { ask("/v1/requests/read", { uri }).then(setOwn, () => {}); }, [uri]);
+  return own;
+}
+
+const Scan = ({ go, kind = "do" }) => html`<button class=${kind} onClick=${() => go("Collect")}><${Icon} name="scan" />${say("scan-payer")}</button>`;
+
+/** The payee's code, until it is paid. */
+export function Ask({ own: phone, request, memo, payments, isAway, received, go }) {
+  const own = useOwn(request);
+  const come = payments.filter((it) => it.direction === "in" && pays(it, request) && it.state !== "delivered");
+  // Of two who pay at the same moment one is refused, and the sale is paid.
+  const paid = come.find((it) => sureness(it).sure) ?? come.find((it) => it.verdict !== "RefusedRequest");
+  useEffect(() => {
+    if (!paid) return;
+    end();
+    received(paid);
+  }, [paid?.id]);
+  useEffect(() => { shows(request.uri); return () => shows(null); }, [request.uri]);
+  const instead = (next) => async () => {
+    if (await takeBack({ request })) return;
+    await next();
+    noteCancelled([...cancelled(), request.request]);
+  };
+  const cancel = html`<button class="or" onClick=${instead(() => go("Home"))}>${say("take-back")}</button>`;
+  const title = own.payee ? called(own) : say("get-paid");
+  if (request.expires < bankNow(phone)) {
+    return html`<section class="screen"><${Bar} title=${title} />
+      <div class="middle" role="status"><p class="name">${say("ended")}</p><p class="soft">${say("ended-why", { time: clock(request.expires) })}</p><${Scan} kind="or" go=${go} /></div>
+      <${Dock}>${cancel}<button class="do" onClick=${instead(async () => go("Ask", await begin(request.amount_minor, memo)))}>${say("new-code")}</button></${Dock}></section>`;
+  }
+  const poster = instead(async () => go("Poster", { request: await ask("/v1/requests", { memo, standing: true, expires_s: POSTER_S }), memo }));
+  return html`<section class="screen">
+    <${Bar} title=${title}><span class="soft small">${say("good-until", { time: clock(request.expires) })}</span></${Bar}>
+    <div class="middle"><div class="bill"><div class="stub">
+        ${request.amount_minor ? html`<${Sum} minor=${request.amount_minor} currency=${request.currency} />` : html`<b>${say("any-sum")}</b>`}${memo && html`<p class="who">${memo}</p>`}</div>
+        <${Code} text=${request.uri} /></div>
+      <div role="status"><p class="lead">${say("hold")}</p><p class="soft small two-lines">${say(isAway ? "hold-away" : "hold-online")}</p></div>
+      <div class="links">${!request.amount_minor && html`<button class="text" onClick=${poster}>${say("poster")}</button>`}
+        <${Copy} key=${request.uri} text=${request.uri} label=${say("copy")} /></div></div>
+    <${Dock}>${cancel}<${Scan} go=${go} /></${Dock}></section>`;
+}
+
+/** A code for the wall, which everybody may pay, as often as they like. Who passes by reads it in every language. */
+export function Poster({ own: phone, request, memo, go }) {
+  const own = useOwn(request);
+  const [spoken, setSpoken] = useState([]);
+  useEffect(() => { Promise.all(TAGS.map(async (tag) => [tag, await (await fetch(`/page/words/${tag}.json`)).json()])).then(setSpoken, () => {}); }, []);
+  const inAll = (name, parts) => spoken.map(([tag, words]) => html`<p lang=${tag}>${fill(words[name], parts)}</p>`);
+  const title = own.name || memo || (own.payee && called(own));
+  if (!title || spoken.length === 0) return html`<section class="screen" aria-busy="true"></section>`;
+  return html`<section class="screen poster">
+    <div class="middle"><div class="bill"><div class="cover"><h1 class="name">${title}</h1><p>${own.name ? memo : memo && called(own)}</p></div>
+        <${Code} text=${request.uri} /><div class="lead">${inAll("poster-how")}</div>
+        <div class="small">${inAll("poster-away")}${phone?.bank && html`<p><b>${phone.bank}</b></p>`}<p>${say("poster-until", { day: date(request.expires) })}</p></div></div>
+      <button class="text" onClick=${() => go("Collect")}>${say("scan-payer")}</button></div>
+    <${Dock}><${Back} go=${go} /><button class="do" onClick=${() => print()}>${say("print")}</button></${Dock}></section>`;
+}
+
+/** The last code that was read, and the payment that it was about. */
+const last = {};
+
+/** Reads a payment, or its receipt, off the other phone's screen. */
+export function Collect({ payments, received, go, look, scanned, isPayer }) {
+  const [part, setPart] = useState("");
+  const read = async (text) => {
+    if (!isPayment(text)) {
+      // Whoever wanted to pay still may.
+      if (isPayer) return go("Pay", { scanned: text });
+      throw new Error(say("not-payment"));
+    }
+    const { payment: id, read, of } = await ask("/v1/codes", { text });
+    const payment = id && (await ask(`/v1/payments/${id}`));
+    // The other parts of a payment, and what explains it, are in the codes that follow.
+    const isAll = payment && payment.kind === "payment" && (sureness(payment).sure || (sureness(payment).ended && !payment.parts));
+    if (!payment || (read < of && !isAll)) {
+      // A receipt says nothing new when it is read once more.
+      if (read === of && last.text === text) return go("Detail", { payment: last.payment, isFresh: true });
+      if (read === of) throw new Error(say("for-others"));
+      setPart(say("part", { read, of }));
+      return false;
+    }
+    Object.assign(last, { text, payment });
+    // An earlier payment, shown once more, is not this one; it may have come by way of the bank a moment ago.
+    const before = payments.find((it) => it.id === id && it.direction === "in" && sureness(it).sure);
+    const isSale = before && before.request === openSale()?.request.request;
+    const isCome = payment.direction === "in" && sureness(payment).sure;
+    if (isCome) markTold(id);
+    await look();
+    if (before && !isSale) return go("Detail", { payment, again: true });
+    isCome ? received(payment) : go("Detail", { payment, isFresh: true });
+    return true;
+  };
+  return html`<section class="screen"><${Bar} title=${say("scan-payer")}><span class="soft small" role="status">${part}</span></${Bar}>
+    <${Scanner} read=${read} begin=${say("scan-payer")} scanned=${scanned} start>
+      <button class="or" onClick=${() => (openSale() && !isPayer ? go("Ask", openSale()) : go("Home"))}>${say("back")}</button></${Scanner}></section>`;
+}

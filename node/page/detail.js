@@ -1,0 +1,106 @@
+// One payment and its life: its code while the other phone needs that, its receipt, and giving it back.
+
+import { html, useEffect, useState } from "/page/vendor/preact.js";
+import { Handover, Problem } from "/page/codes.js";
+import { ask } from "/page/device.js";
+import { unlock } from "/page/lock.js";
+import { atCounter } from "/page/online.js";
+import { Bar, Dock, Gap, Icon, Marks, Small, Sum, Yet } from "/page/parts.js";
+import { called, latest, sureness, waitsForPayee, why } from "/page/payment.js";
+import { useShare } from "/page/picture.js";
+import { payFromPurse } from "/page/purse.js";
+import { openSale, putAway } from "/page/sale.js";
+import { Paid, Sealed, Slip } from "/page/slip.js";
+import { clock, day, decimals, money, readSum, say, sign } from "/page/words.js";
+
+/** So long the seal is shown before the code is: where an answer may come by itself, and where none will. Milliseconds. */
+const [SEALED, SEALED_AWAY] = [2500, 600];
+/** The bank's counter numbers its payments with so many digits; those of phones have more. */
+const OF_COUNTER = 32;
+
+/** `isFresh` while its payer stands at the counter, `isSigned` in the moment after paying. A code that is read `again` paid before. */
+export function Detail({ payment: before, list, own, balance, isAway, isFresh, isSigned, again, shown, go }) {
+  const payment = latest(list, before);
+  const { id, direction, kind, currency, amount_minor: minor, returned_minor: returned } = payment;
+  const { text, sure, ended, disputed } = sureness(payment);
+  // Whoever was refused has to hear of it before the money is free again.
+  const [given, setGiven] = useState(again || shown || (direction === "in" && ended));
+  const [isSealed, setSealed] = useState(isSigned);
+  const [share, problem] = useShare();
+  useEffect(() => {
+    const timer = setTimeout(() => setSealed(false), isAway ? SEALED_AWAY : SEALED);
+    return () => clearTimeout(timer);
+  }, []);
+  const waits = waitsForPayee(payment);
+  if (waits && isSealed) return html`<${Sealed} payment=${payment} mine=${balance.name} />`;
+  const time = `${day(payment.time)}, ${clock(payment.time)}`;
+  const parties = `${money(minor, currency)} ${say(direction === "in" ? "from" : "to", { name: called(payment) })}`;
+  if (waits || given) {
+    const how = ended ? "show-refusal" : direction === "out" ? "show-payee" : "show-payer";
+    // The sale that this was held up for is still open.
+    const sale = again && openSale();
+    const done = () => {
+      sale ? go("Ask", sale) : go("Home");
+      putAway(id);
+    };
+    const stands = waits ? html`<${Yet}><${Icon} name="wait" />${say(kind === "refund" ? "not-returned" : "not-paid")}</${Yet}>` : html`<b><${Marks} payment=${payment} /> ${ended && text}</b>`;
+    return html`<section class="screen"><${Bar} title=${parties} />
+      <div class="middle" role="status">${again && html`<p class="note problem">${say("had-before", { time: clock(payment.time) })}</p>`}
+        <${Handover} id=${id} state=${payment.state} text=${say(how)}>${stands}${ended && html`<p class="small">${why(payment)}</p>`}</${Handover}></div>
+      <${Dock}>${waits && html`<button class="or" onClick=${() => go("Collect", { isPayer: true })}>${say("scan-answer")}</button>`}
+        <button key="done" class="do" onClick=${done}>${say("done")}</button></${Dock}></section>`;
+  }
+  const code = id && !ended && html`<button class="text" onClick=${() => setGiven(true)}>${say(direction === "out" ? "show-again" : "receipt-code")}</button>`;
+  if (isFresh && sure && direction === "out" && kind === "payment") return html`<${Paid} payment=${payment} own=${own} balance=${balance} go=${go}>${code}</${Paid}>`;
+  const canReturn = direction === "in" && kind === "payment" && sure && returned < minor && (id || payment.ref?.length === OF_COUNTER);
+  return html`<section class="screen"><${Bar} title=${time}><button class="text" onClick=${() => go("History")}>${say("history")}</button></${Bar}>
+    <${Slip} name=${say(direction === "in" ? "from" : "to", { name: called(payment) })} seal=${called(payment)}>
+      <div role="status" class="lines">${(ended || disputed) && html`<${Yet}>${sureness(payment).marks} ${ended ? text : say("under-review")}</${Yet}>`}
+        <${Sum} minor=${minor} currency=${currency} kind=${ended ? "gone" : ""} /><p>${kind === "refund" ? say("refund") : payment.memo}</p>
+        ${!ended && html`<p>${!disputed && html`<${Marks} payment=${payment} /> `}${text} ${!id && sure && direction === "out" && kind === "payment" && say("paid-online")}</p>`}
+        ${(ended || (direction === "in" && !sure && !disputed)) && html`<p class="soft">${why(payment)}</p>`}
+        ${returned > 0 && !ended && html`<p class="lead">${say("refund")}: ${money(returned, currency)}</p>`}</div>
+      <${Problem} text=${problem} /></${Slip}>
+    <div class="links">${canReturn && html`<button class="text" onClick=${() => go("Refund", { payment })}>${say("give-back")}</button>`}${code}</div>
+    <${Dock}><${Small} icon="share" text=${say("receipt")} onClick=${() => share.receipt(payment, balance, own)} />
+      <button key="done" class="do" onClick=${() => go("Home")}>${say("done")}</button></${Dock}></section>`;
+}
+
+/** Gives back all of a payment, or a part. What was returned before is that of the moment when it was opened: two taps return once. */
+export function Refund({ payment, account, settle, look, go }) {
+  const { id, ref, currency, returned_minor: before } = payment;
+  const left = payment.amount_minor - before;
+  const [text, setText] = useState((left / 10 ** decimals(currency)).toFixed(left % 10 ** decimals(currency) ? decimals(currency) : 0));
+  const [{ isBusy, problem }, setState] = useState({});
+  let [minor, wrong] = [0, ""];
+  try {
+    minor = readSum(text, currency);
+    if (minor === 0 || minor > left) wrong = say("refund-most", { sum: money(left, currency) });
+  } catch (refused) {
+    wrong = refused.message;
+  }
+  if (!id && !account && !isBusy && !problem) wrong = say("refund-away");
+  const byPhone = async () => {
+    const made = await ask("/v1/refunds", { payment: id, amount_minor: minor, returned_minor: before });
+    const refund = await ask(`/v1/payments/${made.id}`);
+    await look();
+    return refund;
+  };
+  const byBank = async () => {
+    const made = await payFromPurse({ amount_minor: minor }, (order) => atCounter(`/v1/payments/${ref}/refunds`, order, `back-${ref}-${before}-${minor}`));
+    const refund = { ...payment, ref: made.refund, refund_of: ref, direction: "out", kind: "refund", amount_minor: minor, returned_minor: 0, time: Math.floor(Date.now() / 1000), request: undefined };
+    settle(refund);
+    return refund;
+  };
+  const give = () => {
+    setState({ isBusy: true });
+    const failed = ({ status, message }) => setState({ problem: status === 0 ? say("refund-silent") : message });
+    unlock(minor).then(id ? byPhone : byBank).then((refund) => go("Detail", { payment: refund, isSigned: true }), failed);
+  };
+  return html`<section class="screen"><${Bar} title=${say("give-back")} />
+    <${Slip} name=${called(payment)} about=${say("has-paid", { sum: money(payment.amount_minor, currency), day: day(payment.time) })}>
+      <label>${say("how-much", { currency: sign(currency) })}<input class="large" inputmode="decimal" value=${text} onFocus=${(it) => it.target.select()} onInput=${(it) => setText(it.target.value)} /></label>
+      <p class="soft small">${before > 0 ? `${say("refund")}: ${money(before, currency)}` : say("refund-part")}</p><${Problem} text=${wrong || problem} /></${Slip}>
+    <${Dock}><button class="or" onClick=${() => go("Detail", { payment })}>${say("not-now")}</button>
+      ${wrong ? html`<${Gap} />` : html`<button class="do sign" disabled=${isBusy} onClick=${give}>${say("refund-do", { sum: money(minor, currency) })}</button>`}</${Dock}></section>`;
+}

@@ -1,0 +1,47 @@
+// The evening: what the day has brought, beside the day before.
+
+import { html } from "/page/vendor/preact.js";
+import { Problem } from "/page/codes.js";
+import { Dock, Icon, Small, Sum } from "/page/parts.js";
+import { dayOf, takings } from "/page/payment.js";
+import { useShare } from "/page/picture.js";
+import { date, day, money, say } from "/page/words.js";
+
+/** The parts of a day, and the hour at which each ends. */
+const TIMES = [["morning", 12], ["midday", 17], ["evening", 24]];
+/** More strokes than these do not fit a line. */
+const STROKES_MAX = 25;
+
+/** One stroke for each sale, in fives. */
+function Tally({ count }) {
+  const fives = Array.from({ length: Math.ceil(count / 5) }, (_, at) => Math.min(5, count - 5 * at));
+  if (count > STROKES_MAX) return html`<span class="soft">× ${count}</span>`;
+  return html`<span class="tally" role="img" aria-label=${String(count)}>${fives.map((strokes) => html`<i class=${strokes === 5 ? "five" : ""} style=${{ "--strokes": Math.min(strokes, 4) }} />`)}</span>`;
+}
+
+export function Evening({ list, balance, account, go }) {
+  const now = Date.now() / 1000;
+  const [today, sum] = [dayOf(now), (minor) => money(minor, balance.currency)];
+  const sold = list.filter((it) => it.time >= today);
+  const [all, before] = [sold, list.filter((it) => dayOf(it.time) === dayOf(today - 1))].map(takings);
+  const earned = ({ settled, waits }) => settled + waits;
+  const timeOf = ({ time }) => TIMES.find(([, ends]) => new Date(time * 1000).getHours() < ends)[0];
+  const rows = TIMES.map(([name]) => [name, takings(sold.filter((it) => timeOf(it) === name))]).map(([name, it]) => [name, it.count, sum(earned(it) + it.returned)]);
+  if (all.returns > 0) rows.push(["refund", all.returns, `− ${sum(all.returned)}`]);
+  const notes = [all.waits > 0 && say("day-waits", { sum: sum(all.waits) }), all.disputed > 0 && say("day-disputed", { sum: sum(all.disputed) })].filter(Boolean);
+  const name = balance.name ?? account?.name ?? "hundi";
+  const [share, problem] = useShare();
+  const card = {
+    title: name,
+    sum: sum(earned(all)),
+    rows: [[say("row-when"), date(now)], [say("sales"), String(all.count)], ...rows.map(([name, count, sum]) => [say(name), count > 0 && `${sum} (${count})`]), [say("row-state"), notes.join(", ")], [say("yesterday"), sum(earned(before))]],
+  };
+  return html`<section class="screen home"><header class="cover"><div class="bar"><h1>${name}</h1><span class="small">${day(now)}</span></div>
+      <div class="days"><p><span>${say("this-day")}</span><${Sum} text=${sum(earned(all))} /></p><p><span>${say("yesterday")}</span><b>${sum(earned(before))}</b></p></div>
+      <p>${say("sales")}: ${all.count}${all.returns > 0 && ` · ${say("refund")}: ${all.returns}`}</p></header>
+    <div class="body"><ul class="times">${rows.map(([name, count, sum]) => html`<li><span>${say(name)}</span><${Tally} count=${count} /><b>${sum}</b></li>`)}</ul>
+      ${notes.map((text) => html`<p class="soft small">${text}</p>`)}<${Problem} text=${problem} />
+      <div class="links"><button class="text" onClick=${() => go("History")}>${say("history")}</button></div></div>
+    <${Dock}><${Small} icon="back" text=${say("back")} onClick=${() => go("Home")} />
+      <button class="do" onClick=${() => share.card("hundi-day", card)}><${Icon} name="share" />${say("share-day")}</button></${Dock}></section>`;
+}

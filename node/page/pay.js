@@ -1,0 +1,153 @@
+// Paying: whom, how much, and why not where it cannot be.
+
+import { html, useRef, useState } from "/page/vendor/preact.js";
+import { Problem, Scanner, isPayment } from "/page/codes.js";
+import { ask } from "/page/device.js";
+import { isLogin } from "/page/laptop.js";
+import { isLocked, unlock } from "/page/lock.js";
+import { draft, draftAsked, isOfBank, unanswered, useAccount } from "/page/online.js";
+import { Back, Bar, Dock, Gap, Icon, Sum } from "/page/parts.js";
+import { bankNow, called, sureness, waitsForPayee } from "/page/payment.js";
+import { isFull, keep, ownName, people } from "/page/people.js";
+import { spendable } from "/page/purse.js";
+import { Slip } from "/page/slip.js";
+import { clock, money, readSum, say, sign } from "/page/words.js";
+
+/** Finds a payee's request. What was `scanned` has come as a link, or from a table. */
+export function Pay({ own, go, scanned }) {
+  const read = async (text, all, isSeen) => {
+    // Whoever has sent a link, a text or a picture is not let in by it.
+    if (isLogin(text) && !(isSeen && own)) throw new Error(say("laptop-link"));
+    if (isLogin(text)) go("Laptop", { code: text.trim() });
+    else if (isPayment(text)) go("Collect", { scanned: all, isPayer: true });
+    else go("Confirm", { uri: text, asked: await ask("/v1/requests/read", { uri: text }) });
+    return true;
+  };
+  const kept = people().length > 0 && html`<button class="text" onClick=${() => go("People")}>${say("people")}</button>`;
+  return html`<section class="screen"><${Bar} title=${say("pay")} />
+    <${Scanner} read=${read} begin=${say("scan")} scanned=${scanned} links=${kept} start><${Back} go=${go} /></${Scanner}></section>`;
+}
+
+/** The one button that lets money out. Above its owner's sum the phone's lock is asked first. */
+function Sign({ minor, text, pay, failed }) {
+  const [isBusy, setBusy] = useState(false);
+  const sign = async () => {
+    setBusy(true);
+    await unlock(minor).then(pay).catch((refused) => failed(refused.message));
+    setBusy(false);
+  };
+  return html`<button class="do sign" disabled=${isBusy} onClick=${sign}>${isLocked(minor) && html`<${Icon} name="lock" />`}${text}</button>`;
+}
+
+const Have = ({ account, balance }) => account && html`<span class="soft small">${say("have", { sum: money(spendable(account, balance), balance.currency) })}</span>`;
+const Place = () => html`<p class="place">${say("place")}</p>`;
+
+/** Somebody has asked at the bank's counter. */
+export function Asked({ request, account, balance, go }) {
+  const [problem, setProblem] = useState("");
+  const { name, memo, amount_minor: minor, currency } = request;
+  const lacks = account && minor > spendable(account, balance);
+  const hint = !account ? say("not-reached") : lacks && say("above-account", { sum: money(spendable(account, balance), currency) });
+  return html`<section class="screen"><${Bar} title=${say("pay-it")}><${Have} account=${account} balance=${balance} /></${Bar}>
+    <${Slip} name=${name} checked=${say("name-checked")}><${Sum} minor=${minor} currency=${currency} /><p>${memo}</p>
+      <${Problem} text=${problem || hint} />${!hint && html`<${Place} />`}</${Slip}>
+    <${Dock}><${Back} go=${go} text=${say("not-now")} />
+      ${hint ? html`<${Gap} />` : html`<${Sign} minor=${minor} text=${say("pay-sum", { sum: money(minor, currency) })} pay=${() => go("Online", { payment: draftAsked(request) })} failed=${setProblem} />`}</${Dock}></section>`;
+}
+
+/** Whoever has not answered may only have missed the code: nobody pays twice for that. */
+const Missed = ({ text, why, button, open, another, go }) => html`<section class="screen"><${Bar} title=${say("pay-it")} />
+  <div class="middle"><p class="name">${text}</p><p class="soft">${why}</p>${another && html`<button class="or" onClick=${another}>${say("another")}</button>`}</div>
+  <${Dock}><${Back} go=${go} text=${say("not-now")} /><button class="do" onClick=${open}>${button}</button></${Dock}></section>`;
+
+/** Why a phone cannot promise a sum by itself, if it cannot. */
+function whyNot({ own, balance, asked, minor, most, account }) {
+  const sum = (minor) => ({ sum: money(minor, asked.currency) });
+  if (most === 0) return say(own?.digits ? "digits-first" : own?.frozen || balance.barred ? "stopped-why" : "no-limit-why");
+  if (minor <= most) return "";
+  if (own && !account && most === balance.can_pay_in_parts_minor) return say("needs-network", sum(most));
+  if (minor > balance.left_minor) return say("above-limit", sum(balance.left_minor));
+  return say(asked.amount_minor ? "too-much" : "too-much-at-once", sum(most));
+}
+
+export function Confirm({ own, uri, asked, balance, payments, credits, account: known, go, look }) {
+  const { currency } = asked;
+  const [sum, setSum] = useState("");
+  const [problem, setProblem] = useState("");
+  const [another, setAnother] = useState(false);
+  const [keeps, setKeeps] = useState(false);
+  const now = bankNow(own);
+  // Codes of earlier versions do not say that they are on a wall: one that can be paid tomorrow is.
+  const [isPoster, isOver] = [asked.standing || asked.expires > now + 86_400, asked.expires < now];
+  const online = credits.find((it) => it.direction === "out" && it.request === asked.request);
+  const paid = !isPoster && (payments.find((it) => it.id === asked.paid) ?? online);
+  let [minor, wrong] = [asked.amount_minor ?? 0, ""];
+  try {
+    if (sum.trim()) minor = readSum(sum, currency);
+  } catch (refused) {
+    wrong = refused.message;
+  }
+  const once = balance.can_pay_now_minor;
+  const most = asked.takes_parts ? balance.can_pay_in_parts_minor : once;
+  // More than one promise can be is paid by the account while the bank answers, else in parts.
+  const isAbove = minor > once && own?.online && !own.digits && !own.frozen && !balance.barred && !isOver && !asked.is_own && !paid;
+  const fresh = useAccount(Boolean(isAbove));
+  const account = fresh === undefined ? known : fresh;
+  const canOnline = isAbove && account && isOfBank(account, asked.payee);
+  const isOnline = canOnline && minor <= spendable(account, balance);
+  const [silent, missed] = [useRef(null), useRef(null)];
+  const about = (payment) => ({ sum: money(payment.amount_minor, payment.currency), name: called(asked) });
+  silent.current ??= !paid && unanswered().find((it) => it.counterparty === asked.payee);
+  if (silent.current && !another) {
+    return html`<${Missed} text=${say("missed", about(silent.current))} why=${say("no-answer-why")} button=${say("ask-again")} go=${go}
+      open=${() => go("Online", { payment: silent.current })} another=${(isPoster || silent.current.request !== asked.request) && (() => setAnother(true))} />`;
+  }
+  const waits = !paid && payments.find((it) => waitsForPayee(it) && it.counterparty === asked.payee);
+  // Whoever reads this while the answer comes is told so, and does not find another "Pay" under the finger.
+  missed.current = waits || payments.find((it) => it.id === missed.current?.id && !sureness(it).ended);
+  if (missed.current && !another) {
+    const arrived = waits ? "" : "-arrived";
+    return html`<${Missed} text=${say(`missed${arrived}`, about(missed.current))} why=${say(`missed-why${arrived}`)} button=${say(waits ? "show-again" : "see-payment")} go=${go}
+      open=${() => go("Detail", { payment: missed.current, isFresh: true })} another=${() => setAnother(true)} />`;
+  }
+  const pay = async () => {
+    if (isOnline) {
+      go("Online", { payment: draft(asked, uri, minor, account, isPoster) });
+    } else {
+      const { id } = await ask("/v1/payments", { uri, amount_minor: asked.amount_minor ? null : minor, again: isPoster });
+      const payment = await ask(`/v1/payments/${id}`);
+      await look();
+      go("Detail", { payment, isFresh: true, isSigned: true });
+    }
+    // Last: a full memory refuses it, and the payment was made.
+    if (keeps) keep({ author: asked.payee, name: asked.name ?? (asked.memo || called(asked)), link: uri });
+  };
+  const isKept = ownName(asked.payee) !== undefined;
+  const isAsking = isAbove && fresh === undefined && !account && minor > most;
+  let hint = wrong || (sum.trim() && minor === 0 ? say("type-sum") : !isAsking && whyNot({ own, balance, asked, minor, most, account }));
+  if (canOnline && !wrong) hint = !isOnline && hint && say("above-account", { sum: money(spendable(account, balance), currency) });
+  // Nothing is known before the sum is: the account may pay it.
+  if (minor === 0 && !sum.trim() && known && !own.frozen) hint = "";
+  if (isOver) hint = `${say("over", { time: clock(asked.expires) })} ${own?.online ? "" : say("over-clock")}`;
+  if (asked.is_own) hint = say("refused-own");
+  if (paid) hint = say("paid-before");
+  // The newer part of the limit ends the older one, until the bank gives the next.
+  const halves = (balance.grants ?? []).map((it) => it.left_minor);
+  const from = halves.findIndex((left) => left >= minor);
+  const after = !known && from > 0 && minor <= once && say("left-after", { sum: money(halves.slice(from).reduce((sum, left) => sum + left, 0) - minor, currency) });
+  const canPay = !hint && !isAsking && minor > 0;
+  return html`<section class="screen"><${Bar} title=${say("pay-it")}><${Have} account=${account} balance=${balance} /></${Bar}>
+    <${Slip} name=${called(asked)} checked=${asked.name && say("name-checked")}
+      about=${asked.name ? isKept && asked.name !== called(asked) && asked.name : say(isKept ? "own-name" : "name-unknown")}>
+      ${asked.amount_minor
+        ? html`<${Sum} minor=${asked.amount_minor} currency=${currency} />`
+        : html`<label>${say("how-much", { currency: sign(currency) })}<input class="large" inputmode="decimal" value=${sum} onInput=${(it) => setSum(it.target.value)} /></label>`}
+      ${asked.memo && html`<p>${asked.memo}</p>`}
+      ${isPoster && !isKept && !isFull() && html`<label class="tick"><input type="checkbox" checked=${keeps} onChange=${(it) => setKeeps(it.target.checked)} />${say("keep")}</label>`}
+      <p class="soft small">${isAsking ? say("joining") : isOnline ? say("online-why") : canPay && after}</p>
+      <${Problem} text=${problem || hint} />${!hint && !problem && html`<${Place} />`}</${Slip}>
+    <${Dock}><${Back} go=${go} text=${say("not-now")} />
+      ${paid && html`<button class="do" onClick=${() => go("Detail", { payment: paid })}>${say("see-payment")}</button>`}
+      ${!paid && !canPay && html`<${Gap} />`}
+      ${canPay && html`<${Sign} minor=${minor} text=${say(isOnline ? "pay-online" : "pay-sum", { sum: money(minor, currency) })} pay=${pay} failed=${setProblem} />`}</${Dock}></section>`;
+}

@@ -1,0 +1,44 @@
+// What waits for somebody: a card each, on the first screen.
+
+import { html, useState } from "/page/vendor/preact.js";
+import { Problem } from "/page/codes.js";
+import { atCounter, unanswered } from "/page/online.js";
+import { Seal } from "/page/parts.js";
+import { called, isUrgent, sureness, waitsForPayee } from "/page/payment.js";
+import { cancelled, noteCancelled } from "/page/sale.js";
+import { date, money, say } from "/page/words.js";
+
+const Card = ({ name, mark, text, children }) =>
+  html`<div class="card"><${Seal} name=${name} children=${mark} /><p>${text}</p><div class="answers">${children}</div></div>`;
+
+/** Somebody has asked for money at the bank's counter. */
+function Asks({ request, answered, go }) {
+  const [problem, setProblem] = useState("");
+  const decline = () => atCounter(`/v1/requests/${request.id}/decline`, {}).then(() => answered(request), ({ status, message }) => setProblem(status ? message : say("not-reached")));
+  const text = say("asks", { name: request.name, sum: money(request.amount_minor, request.currency) });
+  return html`<${Card} name=${request.name} text=${text}><button class="or" onClick=${decline}>${say("no")}</button>
+    <button class="do" onClick=${() => go("Asked", { request })}>${say("pay-it")}</button></${Card}><${Problem} text=${problem} />`;
+}
+
+/** All of them, the most pressing first. */
+export function cards({ payments, credits, requests, answered, go }) {
+  const about = (payment) => ({ sum: money(payment.amount_minor, payment.currency), name: called(payment), day: payment.claim_until && date(payment.claim_until) });
+  const card = (text, button, open, mark) => (payment) => html`<${Card} key=${payment.id ?? payment.key ?? payment.ref} name=${called(payment)} mark=${mark} text=${say(text, about(payment))}>
+    <button class="or" onClick=${() => open(payment)}>${say(button)}</button></${Card}>`;
+  const detail = (payment) => go("Detail", { payment, isFresh: true });
+  const [silent, urgent] = [unanswered(), payments.findLast(isUrgent)];
+  const unwanted = new Set(cancelled());
+  const isUnwanted = (it) => it.direction === "in" && !it.counterparty && unwanted.has(it.request) && it.returned_minor === 0;
+  const decide = (payment) => {
+    noteCancelled(cancelled().filter((it) => it !== payment.request));
+    detail(payment);
+  };
+  return [
+    ...credits.filter(isUnwanted).map(card("was-cancelled", "look", decide, "!")),
+    ...silent.map(card("no-answer-to", "ask-again", (payment) => go("Online", { payment }))),
+    ...payments.filter(waitsForPayee).slice(0, 2).map(card("unanswered", "show-short", detail)),
+    ...(urgent ? [urgent] : []).map(card("urgent", "look", detail, "!")),
+    ...payments.filter((it) => it.direction === "in" && sureness(it).disputed).slice(0, 1).map(card("disputed", "look", detail, "!")),
+    ...requests.filter((it) => !silent.some(({ key }) => key === it.id)).map((request) => html`<${Asks} key=${request.id} request=${request} answered=${answered} go=${go} />`),
+  ];
+}

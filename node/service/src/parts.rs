@@ -1,0 +1,45 @@
+//! A payment in parts is one payment for people and their programs.
+
+use hundi_engine::Engine;
+use hundi_engine::wallet::{PaymentState, PaymentView, Sureness};
+use hundi_ledger::money::Amount;
+use hundi_ledger::record::receipt::PayeeVerdict;
+use hundi_ledger::replica::Shelf;
+
+/// The payment that an entry belongs to. It goes by the id of its first part, and is as far as the last one. Where some parts have
+/// come to nothing it is what the others pay.
+pub(crate) fn whole(engine: &Engine, shelf: &dyn Shelf, entry: PaymentView) -> PaymentView {
+    let mut parts: Vec<_> = entry.parts.iter().filter_map(|id| engine.payment(id, shelf)).collect();
+    let Some(id) = parts.first().map(|first| first.id) else { return entry };
+    // A payee who has refused one refuses the rest, whatever the bank says of that meanwhile.
+    let said = |is: fn(PayeeVerdict) -> bool| parts.iter().any(|it| it.verdict.is_some_and(is));
+    let is_refused =
+        said(|it| it != PayeeVerdict::Accepted) && !said(|it| it == PayeeVerdict::Accepted);
+    let stands = !is_refused && parts.iter().any(|part| progress(part).is_some());
+    parts.retain(|part| !stands || progress(part).is_some());
+    let add = |sum: Amount, more: Amount| sum.add(more).unwrap_or(Amount::MAX);
+    let sum = parts.iter().map(|part| part.sum).fold(Amount::ZERO, add);
+    let refunds = parts.iter().filter_map(|part| part.refund);
+    let refund = refunds.reduce(|(_, before), (refund, more)| (refund, add(before, more)));
+    let last = parts.into_iter().min_by_key(progress).unwrap_or(entry);
+    if stands && last.lacks_part {
+        let (state, sureness) = (PaymentState::Delivered, Sureness::None);
+        return PaymentView { id, sum, refund, state, sureness, ..last };
+    }
+    PaymentView { id, sum, refund, ..last }
+}
+
+/// How far a part is; none if it has come to nothing.
+fn progress(part: &PaymentView) -> Option<u8> {
+    match (part.state, part.sureness) {
+        _ if part.verdict.is_some_and(|verdict| verdict != PayeeVerdict::Accepted) => None,
+        (PaymentState::Refused | PaymentState::Rejected | PaymentState::Lapsed, _) => None,
+        (PaymentState::Contested, _) => Some(0),
+        (PaymentState::Signed, _) => Some(1),
+        (PaymentState::Delivered, _) => Some(2),
+        (PaymentState::Received, Sureness::Unsure) => Some(3),
+        (PaymentState::Received, Sureness::Verified) => Some(4),
+        (PaymentState::Received, _) => Some(5),
+        (PaymentState::Settled, _) => Some(6),
+    }
+}

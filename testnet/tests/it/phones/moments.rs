@@ -1,0 +1,254 @@
+//! The wallet's moments: a sum in parts, the evening, a friend who asks, the lock, a laptop, and where nobody should join.
+
+use super::{ask, copied, keep, keeps_page, paste, pay};
+use crate::accessible::Judge;
+use crate::clerks::follow;
+use hundi_testnet::browser::{Driver, Window};
+use hundi_testnet::camera::film;
+use hundi_testnet::counter::{Counter, PHONE};
+use serde_json::{Value, json};
+
+/// Somebody who has 50: 20 and 20 are set aside, and 10 are on the account.
+fn with_50<'d>(bank: &Counter, driver: &'d Driver, name: &str) -> Window<'d> {
+    let invitation = json!({ "name": name, "limit_minor": 4_000, "fund_minor": 5_000 });
+    let invited: Value = bank.client().post("/v1/invitations", &invitation).unwrap();
+    let phone = driver.open(PHONE, false).unwrap();
+    phone.go(invited["url"].as_str().unwrap()).unwrap();
+    bank.confirm(&phone, |_| ()).unwrap();
+    phone.sees("You have ₹50 offline ₹40 until").unwrap();
+    phone
+}
+
+/// Presses a button that shares, and returns the kind of file that apps are offered, and its width.
+fn shared(phone: &Window<'_>, button: &str) -> Value {
+    let take = "window.shared = null; navigator.canShare = () => true;
+        navigator.share = async ({ files: [file] }) => { window.shared = [file.type, (await createImageBitmap(file)).width]; }";
+    phone.run(take).unwrap();
+    phone.press(button).unwrap();
+    phone.until(|| Ok(!phone.run("return window.shared")?.is_null()), "a file").unwrap();
+    phone.run("return window.shared").unwrap()
+}
+
+fn reload(phone: &Window<'_>) {
+    phone.run("document.body.replaceChildren(); location.reload()").unwrap();
+}
+
+/// Either page is closed at every step.
+#[test]
+fn who_has_50_pays_30_without_a_network_and_gets_a_part_back() {
+    let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
+    let asha = with_50(&bank, &driver, "Asha");
+    [&ravi, &asha].into_iter().for_each(keeps_page);
+    bank.close().unwrap();
+    asha.sees("No network. You can pay ₹40").unwrap();
+    let code = bank.dir().join("code.png");
+    ask(&ravi, "30", "rice", &code);
+    reload(&ravi);
+    ravi.sees("No network: when they have paid, scan their screen").unwrap();
+    pay(&asha, &code, "Pay ₹30");
+    asha.sees("Not paid yet").unwrap();
+    reload(&asha);
+    let codes = copied(&asha);
+    // The first code has one part, and is no payment.
+    ravi.press("Scan their screen").unwrap();
+    paste(&ravi, codes.lines().next().unwrap());
+    ravi.sees("1 of").unwrap();
+    reload(&ravi);
+    ravi.press("Scan their screen").unwrap();
+    paste(&ravi, &codes);
+    ravi.sees("₹30 from Asha").unwrap();
+    ravi.press("Show them a receipt").unwrap();
+    let receipt = copied(&ravi);
+    asha.press("Done").unwrap();
+    asha.sees("₹30 to Ravi's Tea: no answer yet").unwrap();
+    asha.press("Show again").unwrap();
+    asha.press("Scan their receipt").unwrap();
+    paste(&asha, &receipt);
+    asha.sees("Accepted by Ravi's Tea").unwrap();
+    keep(&asha, "accepted");
+    assert_eq!(shared(&asha, "Share a receipt"), json!(["image/png", 720]));
+    asha.press("Done").unwrap();
+    asha.sees("You can pay ₹10").unwrap();
+
+    // It is one payment for both, also by the bank's list, and so is what is given back of it.
+    bank.reopen().unwrap();
+    asha.sees("You have ₹20").unwrap();
+    ravi.press("Done").unwrap();
+    ravi.press("+ ₹30").unwrap();
+    ravi.press("Give it back").unwrap();
+    ravi.run("const sum = document.querySelector('input'); sum.value = '25'; sum.dispatchEvent(new Event('input'))").unwrap();
+    ravi.press("Give ₹25 back").unwrap();
+    ravi.sees("●●●").unwrap();
+    ravi.press("Done").unwrap();
+    ravi.press("today ₹5").unwrap();
+    ravi.sees("Sales: 1 · Returned: 1").unwrap();
+    keep(&ravi, "evening");
+    assert_eq!(shared(&ravi, "Share the day"), json!(["image/png", 720]));
+    asha.sees("You have ₹45").unwrap();
+    for phone in [&ravi, &asha] {
+        phone.press("All payments").unwrap();
+        let rows = "return [...document.querySelectorAll('.list .much')].map((it) => it.textContent.slice(2)).sort()";
+        phone.until(|| Ok(phone.run(rows)? == json!(["₹25", "₹30"])), "two rows").unwrap();
+    }
+}
+
+/// Has a phone's owner ask an account for money at the counter.
+fn asks_for(phone: &Window<'_>, account: &Value, minor: u64) {
+    let order = json!({ "from": account, "amount_minor": minor, "memo": "bus" });
+    let script = format!(
+        "return import('/page/online.js').then((it) => it.atCounter('/v1/requests', {order}, 'ask-{minor}'))"
+    );
+    phone.run(&script).unwrap();
+}
+
+#[test]
+fn a_friend_asks_and_hears_that_it_was_paid() {
+    let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let ravi = bank.welcome(&driver, "Ravi", false).unwrap();
+    let asha = with_50(&bank, &driver, "Asha");
+    let own = "return import('/page/device.js').then((it) => it.ask('/v1/account', {}))";
+    let account = asha.run(own).unwrap()["account"].clone();
+    asks_for(&ravi, &account, 9_900);
+    asha.sees("Ravi asks for ₹99").unwrap();
+    asha.press("No").unwrap();
+    asha.until(|| Ok(!asha.text()?.contains("asks for")), "no card").unwrap();
+
+    // More than the account holds beside the limit.
+    asks_for(&ravi, &account, 4_500);
+    asha.sees("Ravi asks for ₹45").unwrap();
+    keep(&asha, "asked");
+    asha.run("document.querySelector('.card .do').click()").unwrap();
+    asha.press("Pay ₹45").unwrap();
+    asha.sees("●●●").unwrap();
+    asha.press("Done").unwrap();
+    asha.sees("You have ₹5 ").unwrap();
+    assert!(!asha.text().unwrap().contains("asks for"));
+    ravi.sees("today ₹45").unwrap();
+
+    // What the bank has paid is given back by the bank.
+    ravi.press("+ ₹45").unwrap();
+    ravi.press("Give it back").unwrap();
+    ravi.press("Give ₹45 back").unwrap();
+    ravi.press("Done").unwrap();
+    ravi.sees("today ₹0").unwrap();
+    asha.sees("You have ₹50").unwrap();
+}
+
+#[test]
+fn the_lock_asks_above_its_sum_also_without_a_network_and_before_a_laptop_is_let_in() {
+    let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    // Browsers keep passkeys for names alone.
+    let address = format!("http://localhost:{}", bank.people().unwrap().port());
+    bank.set(&format!("people_url = {address:?}")).unwrap();
+    let seen = bank.dir().join("seen.y4m");
+    film(&seen, &[]).unwrap();
+    let [ravi, asha] = ["Ravi's Tea", "Asha"].map(|name| {
+        let phone = driver.open_with(PHONE, false, Some(&seen)).unwrap();
+        bank.invite(&phone, name).unwrap();
+        bank.join(&phone, |_| ()).unwrap();
+        phone
+    });
+    asha.own_passkeys().unwrap();
+    asha.press("until").unwrap();
+    asha.press("Lock").unwrap();
+    asha.write("input", "100").unwrap();
+    asha.press("Set the lock").unwrap();
+    asha.sees("Your money").unwrap();
+    asha.press("Back").unwrap();
+    let finger = |is_owners: bool| {
+        let get = "delete navigator.credentials.get";
+        let refuse = "navigator.credentials.get = () => Promise.reject(new DOMException('', 'NotAllowedError'))";
+        asha.run(if is_owners { get } else { refuse }).unwrap();
+    };
+
+    let laptop = driver.open((1280, 800), false).unwrap();
+    laptop.go(&format!("{address}/counter")).unwrap();
+    follow(&laptop, "Log in with your wallet");
+    let code = bank.dir().join("code.png");
+    laptop.picture(Some(".login-code"), &code).unwrap();
+    // A picture may have been sent by anybody.
+    asha.press("Pay somebody").unwrap();
+    asha.write("input[type=file]", code.to_str().unwrap()).unwrap();
+    asha.sees("Only scan it from your own computer").unwrap();
+    asha.press("Back").unwrap();
+    let read = "const [picture] = document.getElementsByClassName('login-code');
+        const canvas = new OffscreenCanvas(400, 400).getContext('2d'), scale = 400 / picture.viewBox.baseVal.width;
+        Object.assign(canvas, { fillStyle: 'white' }).fillRect(0, 0, 400, 400);
+        canvas.scale(scale, scale);
+        Object.assign(canvas, { fillStyle: 'black' }).fill(new Path2D(picture.firstChild.getAttribute('d')));
+        return import('/page/vendor/qr-decode.js').then((it) => it.default(canvas.getImageData(0, 0, 400, 400)))";
+    film(&seen, &[laptop.run(read).unwrap().as_str().unwrap()]).unwrap();
+    finger(false);
+    asha.press("Pay somebody").unwrap();
+    asha.press("It is mine").unwrap();
+    asha.sees("The lock did not open").unwrap();
+    keep(&asha, "laptop");
+    if hundi_testnet::town::paths::tools().unwrap().join("axe-core").is_dir() {
+        let judge = Judge::new();
+        judge.look(&laptop, "the code of a login");
+        judge.look(&asha, "logging a laptop in");
+    }
+    finger(true);
+    asha.press("It is mine").unwrap();
+    asha.press("Done").unwrap();
+    laptop.sees("You can pay online").unwrap();
+    laptop.sees("Asha").unwrap();
+    // Nobody else takes it over.
+    ravi.press("Pay somebody").unwrap();
+    ravi.press("It is mine").unwrap();
+    ravi.sees("This code was used").unwrap();
+    ravi.press("No").unwrap();
+    film(&seen, &[]).unwrap();
+
+    // The counter is behind the lock each time.
+    for button in ["until", "Your account", "Open it at your bank"] {
+        asha.press(button).unwrap();
+    }
+    asha.sees("You can pay online").unwrap();
+    asha.run("document.querySelector('a.back').click()").unwrap();
+    asha.sees("₹1,000 until").unwrap();
+    assert_eq!(asha.run("return localStorage.getItem('counter.token')").unwrap(), Value::Null);
+
+    bank.close().unwrap();
+    finger(false);
+    ask(&ravi, "100.01", "rice", &code);
+    pay(&asha, &code, "Pay ₹100.01");
+    asha.sees("The lock did not open").unwrap();
+    finger(true);
+    asha.press("Pay ₹100.01").unwrap();
+    asha.press("Done").unwrap();
+    ravi.press("Cancel").unwrap();
+    finger(false);
+    ask(&ravi, "100", "rice", &code);
+    pay(&asha, &code, "This is another purchase");
+    asha.press("Pay ₹100").unwrap();
+    asha.sees("Not paid yet").unwrap();
+}
+
+/// A phone chooses the code, and still makes no login that may do more than its own.
+#[test]
+fn no_code_logs_in_by_a_token_of_another_kind() {
+    let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let asha = bank.welcome(&driver, "Asha", false).unwrap();
+    for (token, status) in [("owner-chosen", 401), ("scanned-chosen", 200)] {
+        let code = blake3::hash(token.as_bytes());
+        let script = format!(
+            "return import('/page/device.js').then((it) => it.ask('/v1/account/login', {{ about: 'HUNDI-LOGIN:{code}' }}))
+                .then(() => fetch('/v1/me', {{ headers: {{ authorization: 'Bearer {token}' }} }})).then((it) => it.status)"
+        );
+        assert_eq!(asha.run(&script).unwrap(), status, "{token}");
+    }
+    // A link that somebody has sent logs nobody in.
+    let page = asha.run("return location.origin").unwrap();
+    asha.go(&format!("{}/#HUNDI-LOGIN:00", page.as_str().unwrap())).unwrap();
+    asha.sees("Only scan it from your own computer").unwrap();
+
+    // An iPhone's tab says so before there is a key.
+    let iphone = driver.open(PHONE, true).unwrap();
+    let source = "navigator.standalone = false";
+    iphone.command("Page.addScriptToEvaluateOnNewDocument", &json!({ "source": source })).unwrap();
+    bank.invite(&iphone, "Meera").unwrap();
+    iphone.sees("First put this page on your home screen").unwrap();
+    keep(&iphone, "iphone-dark");
+}
