@@ -87,6 +87,37 @@ CONTROL
 
 begin hundi
 install -D -m 644 docs/hundi.service "$work/hundi/usr/lib/systemd/user/hundi.service"
+root=$work/hundi
+install -D -m 644 docs/hundi-box.service "$root/usr/lib/systemd/system/hundi-box.service"
+install -D -m 644 /dev/stdin "$root/usr/lib/sysusers.d/hundi.conf" <<<'u hundi-box - "hundi village box" /var/lib/hundi-box'
+install -m 755 /dev/stdin "$root/DEBIAN/postinst" <<'SCRIPT'
+#!/bin/sh
+set -e
+[ "$1" = configure ] || exit 0
+# A device without systemd is no box by this unit.
+command -v systemd-sysusers >/dev/null || exit 0
+systemd-sysusers --root="${DPKG_ROOT:-/}" hundi.conf
+install -d -m 700 "${DPKG_ROOT:-}/var/lib/hundi-box"
+if [ -z "$DPKG_ROOT" ]; then
+    chown hundi-box:hundi-box /var/lib/hundi-box
+    if [ -d /run/systemd/system ]; then
+        systemctl daemon-reload
+        systemctl try-restart hundi-box.service
+    fi
+fi
+SCRIPT
+install -m 755 /dev/stdin "$root/DEBIAN/prerm" <<'SCRIPT'
+#!/bin/sh
+set -e
+if [ "$1" = remove ] && [ -z "$DPKG_ROOT" ] && [ -d /run/systemd/system ]; then
+    systemctl disable --now hundi-box.service
+fi
+SCRIPT
+install -m 755 /dev/stdin "$root/DEBIAN/postrm" <<'SCRIPT'
+#!/bin/sh
+# What a box has stored stays: it may be the only way of a payment to its bank.
+[ "$1" != purge ] || rmdir "${DPKG_ROOT:-}/var/lib/hundi-box" 2>/dev/null || true
+SCRIPT
 finish hundi "libc6 (>= 2.34), libgcc-s1" "pay and get paid with no internet"
 
 begin hundi-gateway

@@ -45,6 +45,10 @@ pub const GRANTS_HELD_MAX: usize = 64;
 /// asks for the next one by itself.
 pub const HALF_SECONDS: u32 = 72 * 3_600;
 
+/// Days for which a bank may grant one instead, where it is heard of seldom. Such a half lasts a second less than those days, which no
+/// grant by hand does. Earlier phones pay from it as from one of those.
+pub const LONG_HALF_DAYS: core::ops::RangeInclusive<u8> = 4..=10;
+
 /// Age of the newer half at which a phone asks its bank for the next one.
 pub const HALF_AGE_SECONDS: u32 = 12 * 3_600;
 

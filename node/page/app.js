@@ -7,7 +7,7 @@ import { Ask, Collect, Poster } from "/page/ask.js";
 import { isPayment as isPaymentCode } from "/page/codes.js";
 import { useBank } from "/page/credited.js";
 import { Detail, Refund } from "/page/detail.js";
-import { ask, brought, enter, phone, table, watch } from "/page/device.js";
+import { ask, brought, enter, onNews, phone, table, watch } from "/page/device.js";
 import { Evening } from "/page/evening.js";
 import { History } from "/page/history.js";
 import { Home } from "/page/home.js";
@@ -21,16 +21,19 @@ import { Asked, Confirm, Pay } from "/page/pay.js";
 import { isPayment, tellApart, waitsForPayee } from "/page/payment.js";
 import { People, Person, tellBank } from "/page/people.js";
 import { isPutAway, openSale, tellWithdrawn } from "/page/sale.js";
+import { Village, callBoxes, learn } from "/page/village.js";
 import { language, say, speak } from "/page/words.js";
 
 /** How often the device is asked what is new, milliseconds. */
 const LOOK_EVERY = 1000;
+/** News come in a row: so long the rest is waited for, milliseconds. */
+const NEWS_TOGETHER = 15;
 /** For how long after paying somebody is still at it, seconds. */
 const SAME_PURCHASE_S = 600;
 /** So long a line may take to come, or to come back, before anybody reads that there is none; milliseconds. */
 const AWAY_AFTER = 3000;
 
-const SCREENS = { Account, Again, Ask, Asked, Collect, Confirm, Detail, Digits, Evening, History, Home, Laptop, Limit, Lock, Online, Pay, People, Person, Poster, Refund };
+const SCREENS = { Account, Again, Ask, Asked, Collect, Confirm, Detail, Digits, Evening, History, Home, Laptop, Limit, Lock, Online, Pay, People, Person, Poster, Refund, Village };
 
 /** Screens at which somebody waits for a payment. */
 const AWAITING = ["Ask", "Collect", "Poster", "Online"];
@@ -108,8 +111,12 @@ function Wallet() {
     if (device.state !== "open") return;
     look();
     const timer = setInterval(() => document.hidden || look(), LOOK_EVERY);
+    let soon = null;
+    onNews(() => { soon ??= setTimeout(() => { soon = null; look(); }, NEWS_TOGETHER); });
     return () => clearInterval(timer);
   }, [device.state]);
+  useEffect(() => { if (device.state === "open" && known?.own?.joined) callBoxes(); }, [device, known?.own?.joined]);
+  useEffect(() => learn(bank.account?.box), [bank.account?.box]);
   useEffect(() => {
     // On a table another phone's code is held to this one's camera.
     const hear = ({ origin, data }) => origin === table && data.scanned && go(isPaymentCode(data.scanned) ? "Collect" : "Pay", { scanned: data.scanned });
@@ -130,7 +137,7 @@ function Wallet() {
   const later = () => { setPutOff(true); go("Home"); };
   // The first screen keeps what is typed; all others begin anew with each visit.
   const key = at.screen === "Home" ? language : `${language} ${at.visit}`;
-  const all = { ...bank, ...known, ...news, ...at, list, isAway, go, look, later };
+  const all = { ...bank, ...known, ...news, ...at, list, isAway, isNear: known.own?.boxes.length > 0, go, look, later };
   return html`<${Toast} arrived=${Screen !== Home && !news.arrived?.stays && news.arrived} /><${Screen} key=${key} ...${all} />`;
 }
 

@@ -23,7 +23,7 @@ function useOwn({ uri }) {
 const Scan = ({ go, kind = "do" }) => html`<button class=${kind} onClick=${() => go("Collect")}><${Icon} name="scan" />${say("scan-payer")}</button>`;
 
 /** The payee's code, until it is paid. */
-export function Ask({ own: phone, request, memo, payments, isAway, received, go }) {
+export function Ask({ own: phone, request, memo, payments, isAway, isNear, received, go }) {
   const own = useOwn(request);
   const come = payments.filter((it) => it.direction === "in" && pays(it, request) && it.state !== "delivered");
   // Of two who pay at the same moment one is refused, and the sale is paid.
@@ -52,7 +52,7 @@ export function Ask({ own: phone, request, memo, payments, isAway, received, go 
     <div class="middle"><div class="bill"><div class="stub">
         ${request.amount_minor ? html`<${Sum} minor=${request.amount_minor} currency=${request.currency} />` : html`<b>${say("any-sum")}</b>`}${memo && html`<p class="who">${memo}</p>`}</div>
         <${Code} text=${request.uri} /></div>
-      <div role="status"><p class="lead">${say("hold")}</p><p class="soft small two-lines">${say(isAway ? "hold-away" : "hold-online")}</p></div>
+      <div role="status"><p class="lead">${say("hold")}</p><p class="soft small two-lines">${say(isAway && !isNear ? "hold-away" : "hold-online")}</p></div>
       <div class="links">${!request.amount_minor && html`<button class="text" onClick=${poster}>${say("poster")}</button>`}
         <${Copy} key=${request.uri} text=${request.uri} label=${say("copy")} /></div></div>
     <${Dock}>${cancel}<${Scan} go=${go} /></${Dock}></section>`;

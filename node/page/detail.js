@@ -19,7 +19,7 @@ const [SEALED, SEALED_AWAY] = [2500, 600];
 const OF_COUNTER = 32;
 
 /** `isFresh` while its payer stands at the counter, `isSigned` in the moment after paying. A code that is read `again` paid before. */
-export function Detail({ payment: before, list, own, balance, isAway, isFresh, isSigned, again, shown, go }) {
+export function Detail({ payment: before, list, own, balance, isAway, isNear, isFresh, isSigned, again, shown, go }) {
   const payment = latest(list, before);
   const { id, direction, kind, currency, amount_minor: minor, returned_minor: returned } = payment;
   const { text, sure, ended, disputed } = sureness(payment);
@@ -28,7 +28,7 @@ export function Detail({ payment: before, list, own, balance, isAway, isFresh, i
   const [isSealed, setSealed] = useState(isSigned);
   const [share, problem] = useShare();
   useEffect(() => {
-    const timer = setTimeout(() => setSealed(false), isAway ? SEALED_AWAY : SEALED);
+    const timer = setTimeout(() => setSealed(false), isAway && !isNear ? SEALED_AWAY : SEALED);
     return () => clearTimeout(timer);
   }, []);
   const waits = waitsForPayee(payment);

@@ -65,6 +65,7 @@ export const watch = (told) => told({ state: "open" });
 
 /** A device with a directory of its own says nothing more of itself. */
 export const phone = async () => null;
+export const onNews = () => {};
 export const openHere = () => {};
 export const stay = () => {};
 export const beginAgain = async () => {};

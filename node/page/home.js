@@ -33,14 +33,14 @@ export function FirstScreen() {
 }
 
 /** The one number: all that its owner has while the bank answers, else what can be paid now. */
-function Purse({ own, balance, account, isAway, go }) {
+function Purse({ own, balance, account, isAway, isNear, go }) {
   const { currency, expiry, can_pay_in_parts_minor: now } = balance;
   const open = (...parts) => html`<button class="purse" onClick=${() => go(own?.digits ? "Digits" : "Limit")}>${parts.flatMap((it) => [it, " "])}</button>`;
   const line = (text) => html`<span>${text}</span>`;
   if (own?.digits) return open(line(say("your-bank")), html`<${Sum} text=${own.digits} />`);
   if (own?.frozen || balance.barred) return open(html`<b class="name">${say("stopped")}</b>`, line(say("stopped-yours")));
   const day = expiry && weekday(expiry);
-  if (!account) return open(line(say(isAway ? "away-can-pay" : "can-pay")), html`<${Sum} minor=${now} currency=${currency} />`, line(say(day ? "until" : "no-limit", { day })));
+  if (!account) return open(line(say(!isAway ? "can-pay" : isNear ? "near-can-pay" : "away-can-pay")), html`<${Sum} minor=${now} currency=${currency} />`, line(say(day ? "until" : "no-limit", { day })));
   const all = spendable(account, balance);
   return open(line(say("you-have")), html`<${Sum} minor=${all} currency=${currency} />`, line(day ? say("of-it", { sum: money(now, currency), day }) : all > 0 && say("none-offline")));
 }
@@ -50,7 +50,7 @@ const Ways = ({ isEmpty }) => html`<div class="steps"><h2>${say(isEmpty ? "ways"
   ${(isEmpty ? [["code", "way-paid"], ["cash", "way-cash"]] : [["scan", "way-pay"]]).map(([icon, text]) => html`<p><${Icon} name=${icon} />${say(text)}</p>`)}</div>`;
 
 export function Home(all) {
-  const { own, balance, account, list, arrived, seen, isAway, keypad, visit, kept, go } = all;
+  const { own, balance, account, list, arrived, seen, isAway, isNear, keypad, visit, kept, go } = all;
   const [text, setText] = useState(kept?.text ?? "");
   const [memo, setMemo] = useState(kept?.memo ?? "");
   const [problem, setProblem] = useState("");
@@ -100,7 +100,7 @@ export function Home(all) {
   if (!types) {
     return html`<section class="screen home">${told || cover}
       <div class="body"><${Problem} text=${problem} />${waits}
-        ${isAway && html`<p class="away"><${Icon} name="off" />${say(balance.can_pay_in_parts_minor > 0 ? "away" : "away-empty")}</p>`}
+        ${isAway && html`<p class="away"><${Icon} name=${isNear ? "box" : "off"} />${say(`${isNear ? "near" : "away"}${balance.can_pay_in_parts_minor > 0 ? "" : "-empty"}`)}</p>`}
         ${list.length === 0 && !isAway && html`<${Ways} isEmpty=${(account ? spendable(account, balance) : balance.left_minor) === 0} />`}
         <div><div class="head"><h2>${list.length > 0 && say("last")}<span class="unseen">${list.length === 0 && say("last")}</span></h2>${history}</div>
           ${list.slice(0, SHOWN - Math.min(waits.length, 2)).map((it) => html`<${Row} payment=${it} go=${go} isDated />`)}</div></div>

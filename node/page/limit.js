@@ -38,7 +38,8 @@ export function Limit({ own, balance, account, payments, go, look }) {
         ${!stopped && html`<div class="field"><label class="small">${say("other-limit", { currency: sign(currency) })}<input inputmode="decimal" value=${sum} onInput=${(it) => setSum(it.target.value)} /></label>
           <button class="or" onClick=${wish}>${say("ask-bank")}</button></div>`}
         <${Problem} text=${problem || (!asked && last?.reason)} /></div>
-      ${own && html`<div>${leads("Account", say("account"), account && money(account.balance_minor, currency))}${leads("Lock", say("lock"), say(isLocked() ? "on" : "off"))}</div>`}
+      ${own && html`<div>${leads("Account", say("account"), account && money(account.balance_minor, currency))}${leads("Lock", say("lock"), say(isLocked() ? "on" : "off"))}
+        ${leads("Village", say("box"), own.boxes.length > 0 && say("box-in-reach"))}</div>`}
       <${FirstScreen} /></div>
     <${Dock}><${Back} go=${go} /></${Dock}></section>`;
 }

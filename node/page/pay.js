@@ -11,6 +11,7 @@ import { bankNow, called, sureness, waitsForPayee } from "/page/payment.js";
 import { isFull, keep, ownName, people } from "/page/people.js";
 import { spendable } from "/page/purse.js";
 import { Slip } from "/page/slip.js";
+import { isBox, learn } from "/page/village.js";
 import { clock, money, readSum, say, sign } from "/page/words.js";
 
 /** Finds a payee's request. What was `scanned` has come as a link, or from a table. */
@@ -18,8 +19,10 @@ export function Pay({ own, go, scanned }) {
   const read = async (text, all, isSeen) => {
     // Whoever has sent a link, a text or a picture is not let in by it.
     if (isLogin(text) && !(isSeen && own)) throw new Error(say("laptop-link"));
+    if (text.startsWith("WIFI:")) throw new Error(say("box-wifi-code"));
     if (isLogin(text)) go("Laptop", { code: text.trim() });
     else if (isPayment(text)) go("Collect", { scanned: all, isPayer: true });
+    else if (own && isBox(text)) go("Village", { scanned: text });
     else go("Confirm", { uri: text, asked: await ask("/v1/requests/read", { uri: text }) });
     return true;
   };
@@ -63,6 +66,7 @@ const Missed = ({ text, why, button, open, another, go }) => html`<section class
 /** Why a phone cannot promise a sum by itself, if it cannot. */
 function whyNot({ own, balance, asked, minor, most, account }) {
   const sum = (minor) => ({ sum: money(minor, asked.currency) });
+  if (most === 0 && balance.expiry && balance.payments_left === 0) return say("refused-unsettled");
   if (most === 0) return say(own?.digits ? "digits-first" : own?.frozen || balance.barred ? "stopped-why" : "no-limit-why");
   if (minor <= most) return "";
   if (own && !account && most === balance.can_pay_in_parts_minor) return say("needs-network", sum(most));
@@ -120,6 +124,7 @@ export function Confirm({ own, uri, asked, balance, payments, credits, account: 
       go("Detail", { payment, isFresh: true, isSigned: true });
     }
     // Last: a full memory refuses it, and the payment was made.
+    if (own) learn(asked.box);
     if (keeps) keep({ author: asked.payee, name: asked.name ?? (asked.memo || called(asked)), link: uri });
   };
   const isKept = ownName(asked.payee) !== undefined;

@@ -3,13 +3,14 @@
 import { html, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
 import { atCounter, unanswered } from "/page/online.js";
-import { Seal } from "/page/parts.js";
+import { Icon, Seal } from "/page/parts.js";
 import { called, isUrgent, sureness, waitsForPayee } from "/page/payment.js";
 import { cancelled, noteCancelled } from "/page/sale.js";
+import { choose, counted, unasked } from "/page/village.js";
 import { date, money, say } from "/page/words.js";
 
 const Card = ({ name, mark, text, children }) =>
-  html`<div class="card"><${Seal} name=${name} children=${mark} /><p>${text}</p><div class="answers">${children}</div></div>`;
+  html`<div class="card"><${Seal} name=${name} children=${mark} /><p>${text}</p>${children && html`<div class="answers">${children}</div>`}</div>`;
 
 /** Somebody has asked for money at the bank's counter. */
 function Asks({ request, answered, go }) {
@@ -20,8 +21,18 @@ function Asks({ request, answered, go }) {
     <button class="do" onClick=${() => go("Asked", { request })}>${say("pay-it")}</button></${Card}><${Problem} text=${problem} />`;
 }
 
+/** A box that a shop or the bank has named, and what a courier has on the way. */
+function ofVillage(own, go) {
+  const [offered, trip] = [unasked(), own.trips.find((it) => !it.brought)];
+  const mark = html`<${Icon} name="box" />`;
+  const look = html`<button class="do" onClick=${() => go("Village", { offered })}>${say("look")}</button>`;
+  const no = () => choose(offered, false).then(() => go("Home"));
+  if (offered) return [html`<${Card} key="box" mark=${mark} text=${say("box-offered")}><button class="or" onClick=${no}>${say("no")}</button>${look}</${Card}>`];
+  return trip ? [html`<${Card} key="trip" mark=${mark} text=${say(trip.handed ? "carries-answers" : "carries", { payments: counted(trip.payments) })} />`] : [];
+}
+
 /** All of them, the most pressing first. */
-export function cards({ payments, credits, requests, answered, go }) {
+export function cards({ own, payments, credits, requests, answered, go }) {
   const about = (payment) => ({ sum: money(payment.amount_minor, payment.currency), name: called(payment), day: payment.claim_until && date(payment.claim_until) });
   const card = (text, button, open, mark) => (payment) => html`<${Card} key=${payment.id ?? payment.key ?? payment.ref} name=${called(payment)} mark=${mark} text=${say(text, about(payment))}>
     <button class="or" onClick=${() => open(payment)}>${say(button)}</button></${Card}>`;
@@ -40,5 +51,6 @@ export function cards({ payments, credits, requests, answered, go }) {
     ...(urgent ? [urgent] : []).map(card("urgent", "look", detail, "!")),
     ...payments.filter((it) => it.direction === "in" && sureness(it).disputed).slice(0, 1).map(card("disputed", "look", detail, "!")),
     ...requests.filter((it) => !silent.some(({ key }) => key === it.id)).map((request) => html`<${Asks} key=${request.id} request=${request} answered=${answered} go=${go} />`),
+    ...(own ? ofVillage(own, go) : []),
   ];
 }

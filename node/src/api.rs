@@ -10,6 +10,7 @@ mod wallet;
 pub mod window;
 
 use crate::daemon::{Daemon, Stopped};
+use crate::near::{self, BoxName};
 use crate::serve;
 use axum::extract::{FromRequest, Request, State};
 use axum::http::{StatusCode, header};
@@ -23,6 +24,7 @@ use hundi_service::{Refusal, codes, routes};
 use object::Object;
 use serde::de::DeserializeOwned;
 use std::future::pending;
+use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 use tokio::net::TcpListener;
 
@@ -36,6 +38,8 @@ pub struct Identity {
     pub author: AuthorId,
     /// The author's X25519 key.
     pub sealing: SealingKey,
+    /// Where it answers pages, if it is a village's box.
+    pub near: Option<SocketAddr>,
 }
 
 /// What the handlers share.
@@ -47,6 +51,14 @@ struct Shared {
     token: blake3::Hash,
     door: page::Door,
     codes: Arc<Mutex<codes::Reader>>,
+}
+
+impl Identity {
+    /// How phones know it, by where its node `listens`; by no name unless it is a box.
+    fn box_names(&self, listens: &[SocketAddr]) -> Vec<BoxName> {
+        let hosts = self.near.into_iter().flat_map(|near| near::hosts(near, listens));
+        hosts.filter_map(|host| BoxName::new(&host.to_string(), &self.author).ok()).collect()
+    }
 }
 
 type App = State<Arc<Shared>>;

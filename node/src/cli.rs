@@ -6,6 +6,7 @@ mod mesh;
 mod page;
 mod run;
 mod setup;
+mod village;
 mod wallet;
 
 use clap::{Parser, Subcommand};
@@ -110,6 +111,8 @@ enum Command {
         #[arg(long)]
         no_browser: bool,
     },
+    /// How this device is as a village's box; prints the paper that tells phones of it.
+    Box(village::BoxArgs),
     /// The nodes in contact.
     Peers,
     /// What this node knows.
@@ -175,6 +178,7 @@ fn with_client(client: &Client, command: Command) -> Result<Report, Failure> {
         Command::Limit { amount } => limit::limit(client, amount.as_deref()),
         Command::History => wallet::history(client),
         Command::Page { no_browser } => page::page(client, !no_browser),
+        Command::Box(args) => village::execute(client, &args),
         Command::Peers => mesh::peers(client),
         Command::Status => mesh::status(client),
         Command::Export { file } => mesh::export(client, &file),

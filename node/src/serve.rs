@@ -8,6 +8,7 @@ use hyper_util::service::TowerToHyperService;
 use rustix::net::sockopt::set_tcp_user_timeout;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use std::io;
+use std::net::IpAddr;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -46,7 +47,19 @@ pub async fn serve(
     router: Router,
     end: impl Future<Output = ()>,
 ) -> io::Result<()> {
-    serve_within(listener, router, end, IDLE).await
+    serve_within(listener, router, end, IDLE, |_| true).await
+}
+
+/// Serves those for good whom it `admits` by their address, and hangs up on the others.
+///
+/// # Errors
+/// As [`serve`].
+pub async fn serve_only(
+    listener: TcpListener,
+    router: Router,
+    admits: fn(IpAddr) -> bool,
+) -> io::Result<()> {
+    serve_within(listener, router, std::future::pending(), IDLE, admits).await
 }
 
 async fn serve_within(
@@ -54,6 +67,7 @@ async fn serve_within(
     router: Router,
     end: impl Future<Output = ()>,
     idle: Duration,
+    admits: fn(IpAddr) -> bool,
 ) -> io::Result<()> {
     let places = usize::try_from(open_files() / CONNECTIONS_PART).unwrap_or(usize::MAX);
     let places = Arc::new(Semaphore::new(places.min(Semaphore::MAX_PERMITS)));
@@ -73,7 +87,8 @@ async fn serve_within(
             () = &mut end => break,
         };
         let stream = match accepted {
-            Ok((stream, _)) => stream,
+            Ok((stream, caller)) if admits(caller.ip()) => stream,
+            Ok(_) => continue,
             Err(error) => {
                 tracing::warn!(%error, "nobody can connect now");
                 tokio::time::sleep(PAUSE).await;
@@ -112,7 +127,7 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let router = Router::new().route("/", get(|| async { "chai" }));
-        tokio::spawn(serve_within(listener, router, pending(), Duration::from_secs(2)));
+        tokio::spawn(serve_within(listener, router, pending(), Duration::from_secs(2), |_| true));
         let mut stream = TcpStream::connect(address).await.unwrap();
         stream.write_all(b"GET / HTTP/1.1\r\nhost: x\r\n\r\n").await.unwrap();
         let mut said = String::new();
@@ -134,7 +149,8 @@ mod tests {
         };
         let router = Router::new().route("/", get(answer));
         let end = async move { asked.notified().await };
-        let served = tokio::spawn(serve_within(listener, router, end, Duration::from_secs(1)));
+        let served =
+            tokio::spawn(serve_within(listener, router, end, Duration::from_secs(1), |_| true));
         let mut stream = TcpStream::connect(address).await.unwrap();
         stream.write_all(b"GET / HTTP/1.1\r\nhost: x\r\n\r\n").await.unwrap();
         // It ends when nobody is inside any more.

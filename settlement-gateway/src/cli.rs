@@ -14,6 +14,7 @@ mod rebuild;
 mod run;
 mod setup;
 mod staff;
+mod villages;
 mod why;
 
 use anyhow::anyhow;
@@ -62,6 +63,8 @@ enum Command {
     Operate(accounts::OperateArgs),
     /// Set what a device may promise at any time, or list the limits. The device renews it by itself.
     Limit(limits::LimitArgs),
+    /// Tell the phones of some accounts of their village's box, and let them pay for longer without the bank.
+    Village(villages::VillageArgs),
     /// Invite somebody with a phone: prints a paper to hand over.
     Invite(invitations::InviteArgs),
     /// Who was invited, and who has come.
@@ -192,6 +195,7 @@ fn with_client(client: &Client, command: Command) -> Result<Report, Failure> {
         Command::Account(command) => accounts::execute(client, command),
         Command::Staff(command) => staff::execute(client, command),
         Command::Operate(args) => accounts::operate(client, &args),
+        Command::Village(args) => villages::execute(client, &args),
         Command::Limit(args) => limits::execute(client, &args),
         Command::Invite(args) => invitations::invite(client, &args),
         Command::Invitations { withdraw, why } => {

@@ -5,6 +5,7 @@ mod account;
 mod counter;
 mod files;
 mod join;
+mod parcel;
 
 pub use files::{Page, PageError};
 
@@ -12,7 +13,7 @@ use crate::monitor::Monitor;
 use crate::passkeys::Passkeys;
 use crate::problem::Problem;
 use crate::service::Service;
-use axum::extract::ws::{Message, WebSocket, WebSocketUpgrade};
+use axum::extract::ws::WebSocketUpgrade;
 use axum::extract::{DefaultBodyLimit, Request, State};
 use axum::http::{HeaderName, HeaderValue, StatusCode, header};
 use axum::middleware::{self, Next};
@@ -20,25 +21,22 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use data_encoding::HEXLOWER;
-use futures::{Sink, SinkExt, Stream, StreamExt};
 use hundi_api::people::Bank;
 use hundi_ledger::record::network::Network;
 use hundi_node::api::guard;
-use hundi_transport_websocket::SOCKET_BYTES_MAX;
-use std::future::ready;
+use hundi_node::near::Door;
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 use tokio::sync::Semaphore;
 
-/// Pages that are connected at once: some more than the node serves, which says who goes for a newcomer.
-const SOCKETS_MAX: usize = 320;
 /// Bytes of what somebody may post: the longest is a new passkey, with the long names that some devices give them.
 const BODY_BYTES_MAX: usize = 16 * 1024;
 
-/// Nothing comes from anywhere else, no site frames the page, and no text of anybody becomes code.
+/// Nothing comes from anywhere else but a village's box, no site frames the page, and no text of anybody becomes code.
 const POLICY: &str = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self'; \
-    img-src 'self' blob:; connect-src 'self'; worker-src 'self'; manifest-src 'self'; base-uri 'none'; \
-    form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types hundi";
+    img-src 'self' blob:; connect-src 'self' ws://*:4250; worker-src 'self'; manifest-src 'self'; \
+    base-uri 'none'; form-action 'none'; frame-ancestors 'none'; \
+    require-trusted-types-for 'script'; trusted-types hundi";
 
 /// What people's routes share.
 #[derive(Debug)]
@@ -48,7 +46,8 @@ pub(crate) struct People {
     /// The address that people open: what a device signs when it joins.
     pub(crate) origin: String,
     pub(crate) page: Page,
-    sockets: Arc<Semaphore>,
+    door: Door,
+    parcels: Semaphore,
     passkeys: Passkeys,
 }
 
@@ -56,9 +55,9 @@ type Here = State<Arc<People>>;
 
 impl People {
     pub(crate) fn new(app: Arc<Service>, network: Network, origin: String, page: Page) -> Self {
-        let sockets = Arc::new(Semaphore::new(SOCKETS_MAX));
+        let (door, parcels) = (Door::new(app.daemon.clone()), Semaphore::new(parcel::AT_ONCE));
         let passkeys = Passkeys::new(&origin, "people_url");
-        Self { app, network, origin, page, sockets, passkeys }
+        Self { app, network, origin, page, door, parcels, passkeys }
     }
 }
 
@@ -73,6 +72,7 @@ pub(crate) fn router(people: Arc<People>) -> Router {
         .route("/v1/account/lost", post(account::lost))
         .route("/v1/account/contacts", post(account::contacts))
         .route("/v1/account/withdrawn", post(account::withdrawn))
+        .route("/v1/parcel", post(parcel::hand_in).layer(DefaultBodyLimit::max(parcel::BYTES_MAX)))
         .route_layer(middleware::from_fn_with_state(
             Arc::clone(&people.app.monitor),
             store_answers,
@@ -155,33 +155,10 @@ async fn bank(State(people): Here) -> Json<Bank> {
     })
 }
 
-/// The link of a page's device. What is said on it proves itself, whatever site has opened it.
+/// The link of a page's device.
 async fn link(State(people): Here, upgrade: WebSocketUpgrade) -> Result<Response, Problem> {
-    let Ok(place) = Arc::clone(&people.sockets).try_acquire_owned() else {
-        return Err(Problem::unavailable("many phones are connected: yours is asked again soon"));
-    };
-    let sockets = people.app.daemon.sockets().clone();
-    let upgrade = upgrade.max_message_size(SOCKET_BYTES_MAX).max_frame_size(SOCKET_BYTES_MAX);
-    Ok(upgrade.on_upgrade(move |socket| async move {
-        let _place = place;
-        sockets.carry(frames(socket), false).await;
-    }))
-}
-
-/// The binary messages of a socket; it ends with anything else that says something.
-fn frames(socket: WebSocket) -> impl Stream<Item = Vec<u8>> + Sink<Vec<u8>> + Unpin + Send {
-    let frames = socket.take_while(|message| {
-        ready(matches!(message, Ok(Message::Binary(_) | Message::Ping(_) | Message::Pong(_))))
-    });
-    let frames = frames.filter_map(|message| {
-        ready(match message {
-            Ok(Message::Binary(bytes)) => Some(bytes.to_vec()),
-            _ => None,
-        })
-    });
-    Box::pin(
-        frames.with(|bytes: Vec<u8>| ready(Ok::<_, axum::Error>(Message::Binary(bytes.into())))),
-    )
+    let full = || Problem::unavailable("many phones are connected: yours is asked again soon");
+    people.door.carry(upgrade).ok_or_else(full)
 }
 
 #[cfg(test)]

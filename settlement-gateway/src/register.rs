@@ -25,6 +25,7 @@ pub(crate) mod slips;
 pub(crate) mod sql;
 pub mod sqlite;
 pub(crate) mod staff;
+pub(crate) mod villages;
 
 use crate::store::{AccountRow, StoreError};
 use hundi_api::people::Contact;

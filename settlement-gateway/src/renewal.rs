@@ -7,14 +7,15 @@ use crate::bank::handle::{AskBankError, BankHandle};
 use crate::clock::now;
 use crate::limits::{RENEWALS_AT_ONCE, WAITING_AT_ONCE};
 use crate::monitor::Monitor;
-use crate::register::{Register, guardians, if_migrated};
+use crate::register::{Register, guardians, if_migrated, villages};
 use crate::store::{JournalStore, StoreError};
 use crate::wire::guardians::Allowance;
+use crate::wire::villages::Village;
 use hundi_journal::bank::Bank;
 use hundi_journal::event::{Change, Event};
 use hundi_journal::input::Input;
 use hundi_journal::output::Notification;
-use hundi_journal::renewal::{Renewal, Standing};
+use hundi_journal::renewal::{Renewal, Standing, Stretch};
 use hundi_ledger::codec::Text;
 use hundi_ledger::id::{BankNumber, PublicKey};
 use hundi_ledger::limits::NAME_BYTES_MAX;
@@ -262,11 +263,15 @@ pub(crate) async fn renewal(
         let register = Arc::clone(register);
         let read = tokio::task::spawn_blocking(move || {
             let row = if standing.is_named { register.account(&customer) } else { Ok(None) };
-            (row, if_migrated(guardians::of_account(&*register, &customer)))
+            let guardian = if_migrated(guardians::of_account(&*register, &customer));
+            (row, guardian, villages::of(&*register, &customer))
         });
-        let (row, guardian) = read.await.map_err(|_| AskBankError::Stopping)?;
+        let (row, guardian, village) = read.await.map_err(|_| AskBankError::Stopping)?;
         // Without its name it is a limit all the same.
         name = row.ok().flatten().map(|row| shortened(&row.name));
+        if let Ok(Village { payments, days, .. }) = village {
+            standing.stretch = Stretch { payments, days };
+        }
         let most = match guardian {
             Ok(allowance) => allowance.and_then(|it| guarded(&it, currency)),
             // Who does not know whether a guardian has stopped payments grants nothing yet.

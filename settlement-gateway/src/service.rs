@@ -39,6 +39,7 @@ mod staff;
 pub(crate) mod statements;
 mod status;
 mod transfers;
+mod villages;
 
 use crate::bank::handle::BankHandle;
 use crate::monitor::Monitor;
@@ -88,6 +89,7 @@ pub(crate) static COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
         staff::commands(),
         status::commands(),
         transfers::commands(),
+        villages::commands(),
     ];
     subjects.into_iter().flatten().collect()
 });

@@ -21,6 +21,7 @@ pub mod payments;
 pub mod rules;
 pub mod staff;
 pub mod status;
+pub mod villages;
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;

@@ -11,6 +11,7 @@
 pub mod bound;
 pub mod contact;
 pub mod counter;
+pub mod couriers;
 pub mod difference;
 pub mod disk;
 pub mod drawing;

@@ -76,9 +76,21 @@ impl Driver {
             None => Arc::new(Listening::start()?),
         };
         *shared = Arc::downgrade(&process);
+        Ok(Self::of(process))
+    }
+
+    /// Starts one that nobody else uses: its browsers are in the network namespace of this thread.
+    ///
+    /// # Errors
+    /// When it is not there.
+    pub fn alone() -> Result<Self> {
+        Ok(Self::of(Arc::new(Listening::start()?)))
+    }
+
+    fn of(process: Arc<Listening>) -> Self {
         let config = ureq::Agent::config_builder().http_status_as_error(false).proxy(None);
         let agent = config.timeout_global(Some(PATIENCE)).build().into();
-        Ok(Self { process, agent })
+        Self { process, agent }
     }
 
     /// Opens a window of that size, in light or dark.
@@ -89,12 +101,16 @@ impl Driver {
         self.open_with(size, dark, None)
     }
 
-    /// The same, for somebody who reaches a server by a road of its own.
+    /// The same, for somebody who reaches a server by a road of its own. The browser takes that server for one on the internet.
     ///
     /// # Errors
     /// When the browser does not start.
     pub fn open_by(&self, size: (u32, u32), road: &Road) -> Result<Window<'_>> {
-        self.open_in(size, false, None, &format!("MAP {} {}", road.to, road.from))
+        let rules = [
+            format!("--host-resolver-rules=MAP {} {}", road.to, road.from),
+            format!("--ip-address-space-overrides={}=public", road.from),
+        ];
+        self.open_in(size, false, None, &rules)
     }
 
     /// The same with a camera that sees a film ([`crate::camera`]).
@@ -108,7 +124,7 @@ impl Driver {
         film: Option<&Path>,
     ) -> Result<Window<'_>> {
         // A name that is no loopback address for the browser: there it keeps nothing without TLS.
-        self.open_in(size, dark, film, &format!("MAP {INSECURE} 127.0.0.1"))
+        self.open_in(size, dark, film, &[format!("--host-resolver-rules=MAP {INSECURE} 127.0.0.1")])
     }
 
     fn open_in(
@@ -116,16 +132,16 @@ impl Driver {
         (width, height): (u32, u32),
         dark: bool,
         film: Option<&Path>,
-        hosts: &str,
+        rules: &[String],
     ) -> Result<Window<'_>> {
         let mut arguments = vec![
             "--headless=new".to_owned(),
             "--no-sandbox".to_owned(),
             "--disable-dev-shm-usage".to_owned(),
             "--hide-scrollbars".to_owned(),
-            format!("--host-resolver-rules={hosts}"),
             format!("--window-size={width},{height}"),
         ];
+        arguments.extend_from_slice(rules);
         arguments.extend(dark.then(|| "--force-dark-mode".to_owned()));
         if let Some(film) = film {
             // Nobody is there to allow the camera.
@@ -186,6 +202,16 @@ impl Window<'_> {
             "isUserConsenting": true, "isUserVerified": true,
         });
         self.ask("/webauthn/authenticator", Some(&device)).map(drop)
+    }
+
+    /// Says yes or no to what the browser would ask about this page.
+    ///
+    /// # Errors
+    /// See [`Window::run`].
+    pub fn answers(&self, permission: &str, yes: bool) -> Result<()> {
+        let state = if yes { "granted" } else { "denied" };
+        let answer = json!({ "descriptor": { "name": permission }, "state": state });
+        self.ask("/permissions", Some(&answer)).map(drop)
     }
 
     /// Goes to an address.

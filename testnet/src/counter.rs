@@ -8,7 +8,7 @@ use anyhow::{Context, Result, ensure};
 use hundi_node::client::Client;
 use serde_json::{Value, json};
 use std::net::SocketAddr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use tempfile::TempDir;
 
 /// A small phone.
@@ -22,6 +22,8 @@ const LIMIT_MINOR: u64 = 100_000;
 pub struct Counter {
     // It ends before its directory.
     pub(crate) gateway: Process,
+    /// The file from which a device learns its network.
+    pub(crate) genesis: PathBuf,
     args: Vec<String>,
     dir: TempDir,
 }
@@ -37,13 +39,14 @@ impl Counter {
         let (dir, binaries) = (tempfile::tempdir()?, Binaries::find()?);
         let home = dir.path().join("bank");
         let init = ["init", "--network", "village", "--bank", "1", "--name", "Saraswati Bank"];
-        let _made: Value = run_json(&binaries.gateway, &home, &init)?;
+        let made: Value = run_json(&binaries.gateway, &home, &init)?;
+        let genesis = made["genesis"].as_str().context("a bank has a network")?.into();
         // One address for good: a wallet belongs to it.
         let people = own_address().to_string();
         let args = ["--listen", "127.0.0.1:0", "--no-mdns", "--people", &people].map(str::to_owned);
         let gateway =
             Process::start(&binaries.gateway, &home, &dir.path().join("bank.log"), &args)?;
-        Ok(Self { gateway, args: args.into(), dir })
+        Ok(Self { gateway, genesis, args: args.into(), dir })
     }
 
     /// Where phones reach it.

@@ -21,5 +21,6 @@ pub mod power_cut;
 pub mod road;
 pub mod sim;
 pub mod sync_peer;
+pub mod village;
 
 pub use hundi_town::{demo, page, table, town};

@@ -117,6 +117,8 @@ enum Bench {
     /// How fast a payment and the proof against a double spend reach everybody, and what a cheat
     /// costs at worst.
     Spread(SpreadArgs),
+    /// How long a village with a box waits for its bank, and how often somebody cannot pay, by couriers.
+    Couriers(bench::couriers::CouriersArgs),
     /// How fast a bank settles signed and sealed payments, beside what its machine can verify and
     /// make durable at most.
     ///
@@ -212,6 +214,9 @@ fn main() -> ExitCode {
         }
         Command::Bench { bench: Bench::Spread(args) } => {
             finish_bench(bench::spread::run(&args), &args.output)
+        }
+        Command::Bench { bench: Bench::Couriers(args) } => {
+            finish_bench(bench::couriers::run(&args), &args.output)
         }
         Command::Bench { bench: Bench::Settle(args) } => {
             finish_bench(bench::settle::run(&args), &args.output)

@@ -14,6 +14,7 @@ mod bank;
 pub mod canary;
 mod check;
 pub mod command;
+pub mod couriers;
 pub mod coverage;
 mod device;
 mod disk;

@@ -4,7 +4,7 @@ use super::certificate::ROLE_ISSUE;
 use super::{BankRecord, Record, VERSION, rule};
 use crate::codec::{DecodeError, List, Text};
 use crate::id::{AuthorId, BankNumber, SealingKey, Serial};
-use crate::limits::{CARRY_WINDOW, HALF_SECONDS, NAME_BYTES_MAX, POLICY_LIST_MAX};
+use crate::limits::{CARRY_WINDOW, HALF_SECONDS, LONG_HALF_DAYS, NAME_BYTES_MAX, POLICY_LIST_MAX};
 use crate::money::{Amount, Currency};
 use borsh::{BorshDeserialize, BorshSerialize};
 
@@ -81,7 +81,13 @@ impl Grant {
 
     /// Whether it is one half of a standing limit, which its author renews by itself: it is known by its length.
     pub fn is_half(&self) -> bool {
-        self.expiry.saturating_sub(self.not_before) == HALF_SECONDS
+        let length = self.expiry.saturating_sub(self.not_before);
+        length == HALF_SECONDS || LONG_HALF_DAYS.map(Self::half_seconds).any(|it| it == length)
+    }
+
+    /// How long a half lasts that is granted for so many days.
+    pub fn half_seconds(days: u8) -> u32 {
+        if LONG_HALF_DAYS.contains(&days) { u32::from(days) * 24 * 3_600 - 1 } else { HALF_SECONDS }
     }
 
     /// Whether this is a bearer grant.

@@ -39,6 +39,11 @@ impl Session {
         offered
     }
 
+    /// Offers nothing of the cache in this session, to a peer that gets its part of it in another way.
+    pub fn offer_no_cache(&mut self) {
+        self.offers.get_or_insert_default();
+    }
+
     /// The driver has not sent an item that the session told it to send, because it keeps to a
     /// budget: a cached one is offered again.
     pub fn not_sent(&mut self, key: &Key) {

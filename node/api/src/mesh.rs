@@ -39,6 +39,21 @@ pub struct Status {
     /// How Bluetooth is; none where it is not used.
     #[serde(default)]
     pub bluetooth: Option<Bluetooth>,
+    /// How it is as a village's box; none where it is none.
+    #[serde(default, rename = "box", skip_serializing_if = "Option::is_none")]
+    pub near: Option<Near>,
+}
+
+/// How a village's box is.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
+pub struct Near {
+    /// How phones know it: a name for each of its addresses.
+    pub names: Vec<String>,
+    /// Phones that are linked with it.
+    pub phones: u64,
+    /// Payments that wait for their payees.
+    pub letters: u64,
 }
 
 /// How a Bluetooth adapter is.

@@ -55,6 +55,12 @@ pub struct Phone {
     pub clock_ahead_s: i64,
     /// Whether it is in contact with its bank.
     pub online: bool,
+    /// The names of the boxes that it is in contact with.
+    #[serde(default)]
+    pub boxes: Vec<String>,
+    /// The names of those at whose address somebody else has answered.
+    #[serde(default)]
+    pub replaced: Vec<String>,
 }
 
 /// `POST /v1/account` and `POST /v1/account/lost`: a question that only the owner may ask.
@@ -88,6 +94,9 @@ pub struct Account {
     pub devices: Vec<Device>,
     /// What has moved, newest first.
     pub lines: Vec<Line>,
+    /// The name of the box in its village, if the bank knows of one.
+    #[serde(default, rename = "box", skip_serializing_if = "Option::is_none")]
+    pub near: Option<String>,
 }
 
 /// A device of the customer.

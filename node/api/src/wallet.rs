@@ -24,6 +24,9 @@ pub struct Balance {
     /// The same where the payee takes parts.
     #[serde(default)]
     pub can_pay_in_parts_minor: u64,
+    /// How often it can pay before its bank has answered.
+    #[serde(default)]
+    pub payments_left: u32,
     /// Until when payees accept.
     pub expiry: Option<u64>,
     /// The grants in force, the older first.
@@ -228,6 +231,9 @@ pub struct Asked {
     /// Whether its payee takes parts.
     #[serde(default)]
     pub takes_parts: bool,
+    /// The name of the box at which its payee is.
+    #[serde(default, rename = "box", skip_serializing_if = "Option::is_none")]
+    pub near: Option<String>,
 }
 
 /// `POST /v1/requests/withdraw`: takes back a request that nobody has paid.

@@ -13,12 +13,12 @@ export class Refused extends Error {
   }
 }
 
-/** What the page was opened with: an invitation, or somebody's request. */
+/** What the page was opened with: an invitation, somebody's request, or the code of a box. */
 export const brought = (() => {
-  const behind = decodeURIComponent(location.hash.slice(1));
-  if (behind) history.replaceState(null, "", "/");
+  const [behind, query] = [decodeURIComponent(location.hash.slice(1)), /box=/.test(location.search) ? location.search : ""];
+  if (behind || query) history.replaceState(null, "", "/");
   if (behind.startsWith("join=")) return { invitation: behind.slice(5) };
-  return behind ? { request: behind } : {};
+  return behind || query ? { request: query ? `${query}#${behind}` : behind } : {};
 })();
 
 /** Nobody has this page on a table. */
@@ -33,6 +33,7 @@ let worker = null;
 let keeping = null;
 let state = { state: "opening" };
 let heard = () => {};
+let news = () => {};
 let next = 0;
 const waiting = new Map();
 
@@ -43,6 +44,7 @@ function start() {
   let alive = false;
   worker.onmessage = ({ data }) => {
     alive = true;
+    if (data.news) return news();
     if (data.id !== undefined) {
       waiting.get(data.id)?.(data);
       waiting.delete(data.id);
@@ -128,6 +130,11 @@ export async function enter() {
 export function watch(told) {
   heard = told;
   told(state);
+}
+
+/** Tells when something has come that somebody may be waiting for. */
+export function onNews(told) {
+  news = told;
 }
 
 async function send(question) {

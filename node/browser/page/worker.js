@@ -1,57 +1,51 @@
-// The device's thread: it owns the disk, the socket to the bank, clock and randomness. What the device decides is made
+// The device's thread: it owns the disk, the sockets to the bank and to boxes, clock and randomness. What the device decides is made
 // durable before anything else of it leaves. Nobody else can open its two files, so no second page signs with its key.
 
+import { call } from "/page/call.js";
+import { carry, trips } from "/page/courier.js";
+
 const FILES = ["device.0", "device.1"];
-/** Before the bank is called again, milliseconds: at first, and at most. */
+/** The line to the bank; those to boxes have the names of the boxes, which all answer on one port. */
+const [BANK, BOX_PORT] = ["bank", 4250];
+/** Before anybody is called again, milliseconds: at first, and at most. */
 const RETRY = [500, 10_000];
 /** So often the files are tried again before anybody is told that another page has them: one that is closed takes a moment. */
 const TRIES_QUIET = 3;
 /** What browsers say of a file that another page has: most of them, and those of iPhones. */
 const HELD = ["NoModificationAllowedError", "InvalidStateError"];
-/** The bank says something every 25 seconds: a line that is silent for so long is dead, milliseconds. */
+/** The other end says something every 25 seconds: a line that is silent for so long is dead, milliseconds. */
 const SILENCE = 80_000;
 /** How often the bank is asked whether somebody has compared the digits. */
 const KNOCK_EVERY = 2_000;
+/** How often a courier looks what there is to do. */
+const CARRY_EVERY = 1_000;
+/** A parcel may take so long on a slow network. */
+const PARCEL_PATIENCE = 120_000;
 /** After so long without an answer the bank is not reached, milliseconds: a bad network may be silent for ever. */
 const PATIENCE = 20_000;
 /** No disk takes so many in a millisecond. */
 const FLUSHES = 500;
 
-const text = new TextEncoder();
-const hex = (bytes) => Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
 const pause = (ms) => new Promise((done) => setTimeout(done, ms));
 
 let device;
 let disks = [];
-let socket = null;
 let wake;
-let silence;
-let retry = RETRY[0];
+/** By name: its `socket`, the pause before a `retry`, and the `timer` of its silence or of the next call. */
+const lines = new Map([[BANK, { retry: RETRY[0] }]]);
+/** Whether the owner carries for those boxes. */
+let carries = false;
 
 /** Tells the device what happened, and carries out what it says. */
-function tell(what, bytes = new Uint8Array()) {
-  const json = text.encode(JSON.stringify({ now_ms: Date.now(), entropy: hex(crypto.getRandomValues(new Uint8Array(32))), what }));
-  const at = device.hundi_room(4 + json.length + bytes.length);
-  const room = new Uint8Array(device.memory.buffer, at, 4 + json.length + bytes.length);
-  new DataView(device.memory.buffer).setUint32(at, json.length, true);
-  room.set(json, 4);
-  room.set(bytes, 4 + json.length);
-  const answered = device.hundi_call();
-  const words = new DataView(device.memory.buffer);
-  const said = new Uint8Array(device.memory.buffer, answered + 4, words.getUint32(answered, true)).slice();
-  const length = words.getUint32(answered + 4, true);
-  const reply = JSON.parse(new TextDecoder().decode(said.subarray(4, 4 + length)));
-  let rest = said.subarray(4 + length);
-  const take = (bytes) => {
-    const part = rest.subarray(0, bytes);
-    rest = rest.subarray(bytes);
-    return part;
-  };
+function tell(what, bytes) {
+  const { reply, take } = call(device, what, bytes);
   if (reply.write) write(reply.write, take(reply.write.bytes));
-  for (const frame of reply.frames.map(take)) {
+  for (const [name, length] of reply.frames) {
+    const [frame, socket] = [take(length), lines.get(name)?.socket];
     if (socket?.readyState === WebSocket.OPEN) socket.send(frame);
   }
-  if (reply.close) socket?.close();
+  for (const name of reply.close) lines.get(name)?.socket?.close();
+  if (reply.parcel !== null) lines.get(what.frame).given?.({ payments: reply.parcel, parcel: take() });
   clearTimeout(wake);
   if (reply.wake_ms !== null) wake = setTimeout(() => tell("tick"), Math.min(Math.max(reply.wake_ms - Date.now(), 0), 60_000));
   return reply;
@@ -76,7 +70,7 @@ function write({ file, at, bytes, empties_other }, part) {
 
 /** Closes the files, so that another page can open them. */
 function end() {
-  socket?.close();
+  lines.forEach(({ socket }) => socket?.close());
   disks.forEach((disk) => disk.close());
   close();
 }
@@ -154,7 +148,7 @@ async function join(invitation) {
   if (refused) throw Object.assign(new Error(refused.detail), refused);
   const joined = await askBank("/v1/join", answer);
   tell({ joined });
-  connect();
+  connect(BANK);
   return joined;
 }
 
@@ -169,48 +163,104 @@ async function logIn() {
 /** Has the counter do something: once, however often it is asked with one key. */
 const atCounter = ({ path, token, key, order }) => askBank(path, order, { authorization: `Bearer ${token}`, ...(key && { "idempotency-key": key }) });
 
-/** Calls the bank, and calls again whenever the line is gone. */
-function connect() {
-  if (socket || !phone().joined) return;
-  socket = new WebSocket(`${location.origin.replace(/^http/, "ws")}/v1/link`);
-  socket.binaryType = "arraybuffer";
+/** Calls the bank or a box, and calls again whenever the line is gone. */
+function connect(name) {
+  const line = lines.get(name);
+  if (line.socket || !phone().joined) return;
+  const origin = name === BANK ? location.origin.replace(/^http/, "ws") : `ws://${name.slice(0, name.lastIndexOf("-"))}:${BOX_PORT}`;
+  try {
+    line.socket = new WebSocket(`${origin}/v1/link`);
+  } catch {
+    return; // This browser calls no box.
+  }
+  line.socket.binaryType = "arraybuffer";
   const listen = (patience) => {
-    clearTimeout(silence);
-    silence = setTimeout(hangUp, patience);
+    clearTimeout(line.timer);
+    line.timer = setTimeout(() => hangUp(name), patience);
   };
   listen(PATIENCE);
-  socket.onopen = () => {
-    retry = RETRY[0];
-    tell("connected");
+  line.socket.onopen = () => {
+    tell({ connected: name });
+    if (name !== BANK) return;
+    line.retry = RETRY[0];
     askBank("/v1/bank").then(({ now_ms }) => tell({ clock: { bank_ms: now_ms } }), () => {});
   };
-  socket.onmessage = ({ data }) => {
+  line.socket.onmessage = ({ data }) => {
     listen(SILENCE);
-    tell("frame", new Uint8Array(data));
+    // Two people stand at a counter, and look at their screens.
+    if (tell({ frame: name }, new Uint8Array(data)).write && name !== BANK) postMessage({ news: true });
   };
-  socket.onclose = hangUp;
+  line.socket.onclose = () => hangUp(name);
 }
 
-/** Gives the line up, without waiting for a goodbye that a dead one never brings. */
-function hangUp() {
-  if (!socket) return;
-  clearTimeout(silence);
-  Object.assign(socket, { onopen: null, onmessage: null, onclose: null }).close();
-  socket = null;
-  tell("disconnected");
-  setTimeout(connect, retry);
-  retry = Math.min(2 * retry, RETRY[1]);
+/** Gives a line up, without waiting for a goodbye that a dead one never brings. */
+function hangUp(name) {
+  const line = lines.get(name);
+  if (!line?.socket) return;
+  clearTimeout(line.timer);
+  Object.assign(line.socket, { onopen: null, onmessage: null, onclose: null }).close();
+  line.socket = null;
+  tell({ disconnected: name });
+  line.timer = setTimeout(() => connect(name), line.retry);
+  line.retry = Math.min(2 * line.retry, RETRY[1]);
+}
+
+/** From now on these boxes are called, and no others. */
+function callBoxes(boxes) {
+  for (const [name, line] of lines) {
+    if (name === BANK || boxes.includes(name)) continue;
+    hangUp(name);
+    clearTimeout(line.timer);
+    lines.delete(name);
+  }
+  for (const name of boxes) {
+    if (!lines.has(name)) lines.set(name, { retry: RETRY[0] });
+    connect(name);
+  }
+}
+
+/** Leaves a bank's answers at a box, and gives its parcel. */
+const exchange = (box, answers) => new Promise((given, failed) => {
+  // A parcel that comes late is not taken for the answer to the next time.
+  const timer = setTimeout(() => { hangUp(box); failed(); }, PATIENCE);
+  lines.get(box).given = (parcel) => { clearTimeout(timer); given(parcel); };
+  tell({ carry: box }, answers);
+});
+
+/** Gives a parcel to the bank, and returns its answers. */
+async function handIn(parcel) {
+  const headers = { "hundi-question": JSON.stringify(tell({ question: { about: "parcel" } }).answer) };
+  const answer = await fetch("/v1/parcel", { method: "POST", headers, body: parcel, signal: AbortSignal.timeout(PARCEL_PATIENCE) });
+  if (!answer.ok) throw Object.assign(new Error(answer.statusText), { status: answer.status });
+  return answer.blob();
+}
+
+async function tendBoxes() {
+  for (;;) {
+    await pause(CARRY_EVERY);
+    const boxes = [...lines.keys()].filter((name) => name !== BANK);
+    if (boxes.length === 0) continue;
+    const { boxes: here, online } = phone();
+    // Not as soon as a line is open: another box may have the same address.
+    for (const name of here) lines.get(name).retry = RETRY[0];
+    if (carries) await carry({ boxes, here, exchange, handIn: online && handIn });
+  }
 }
 
 /** Until somebody has compared the digits. */
 async function knock() {
   for (;;) {
     await pause(KNOCK_EVERY);
-    if (phone().digits && socket?.readyState === WebSocket.OPEN) await join(null).catch(() => {});
+    if (phone().digits && lines.get(BANK).socket?.readyState === WebSocket.OPEN) await join(null).catch(() => {});
   }
 }
 
 async function answer({ path, body }) {
+  if (path === "/v1/phone") return { answer: { ...phone(), trips: trips().filter((it) => carries && lines.has(it.box)) } };
+  if (path === "/v1/boxes") {
+    carries = body.carries;
+    return { answer: callBoxes(body.boxes) };
+  }
   if (path === "/v1/bank") return { answer: await askBank(path) };
   if (path.startsWith("/v1/account")) {
     const { answer, refused } = tell({ question: { about: body?.about ?? null } });
@@ -228,11 +278,13 @@ const opened = open().catch((error) => ({ state: "broken", detail: String(error)
 opened.then((said) => {
   postMessage(said);
   if (said.state !== "open") return;
-  connect();
+  connect(BANK);
   knock();
-  // Whoever comes back into the village does not wait, also not for the line of before.
-  addEventListener("online", () => { retry = RETRY[0]; hangUp(); connect(); });
-  addEventListener("offline", hangUp);
+  tendBoxes();
+  // Whoever comes to a network does not wait, also not for the line of before.
+  addEventListener("online", () => lines.forEach((line, name) => { line.retry = RETRY[0]; hangUp(name); connect(name); }));
+  // A Wi-Fi without internet may count as none.
+  addEventListener("offline", () => hangUp(BANK));
 });
 
 onmessage = async ({ data }) => {

@@ -10,6 +10,9 @@ use hundi_service::Refusal;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+/// The name of the line to the bank.
+pub const BANK: &str = "bank";
+
 /// Something that happened, with the time and randomness that go with it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Call {
@@ -62,12 +65,14 @@ pub enum What {
         /// Unix milliseconds.
         bank_ms: u64,
     },
-    /// The socket to the bank is open.
-    Connected,
-    /// A frame has come: the bytes.
-    Frame,
-    /// The socket is gone.
-    Disconnected,
+    /// A line is open: [`BANK`], or the one with the name of a box.
+    Connected(String),
+    /// A frame has come on a line: the bytes.
+    Frame(String),
+    /// A line is gone.
+    Disconnected(String),
+    /// The owner carries for the box on that line. The bytes are its bank's answers, if there are any; a [`Reply::parcel`] follows.
+    Carry(String),
     /// The time of the last [`Reply::wake_ms`] has come.
     Tick,
 }
@@ -77,10 +82,12 @@ pub enum What {
 pub struct Reply {
     /// What becomes durable first.
     pub write: Option<Write>,
-    /// Lengths of the frames for the bank; they stand behind what is written.
-    pub frames: Vec<usize>,
-    /// Whether the socket is to be closed then.
-    pub close: bool,
+    /// The frames, each with its line and its length; they stand behind what is written.
+    pub frames: Vec<(String, usize)>,
+    /// The lines that are to be closed then.
+    pub close: Vec<String>,
+    /// How many payments the parcel has that has come on the line of this call. It is the rest of the bytes.
+    pub parcel: Option<u32>,
     /// What the page is answered.
     pub answer: Option<Value>,
     /// Why it is not.
@@ -130,9 +137,15 @@ impl Reply {
         self.write = Some(write);
     }
 
-    pub(crate) fn sends(&mut self, frame: &[u8]) {
-        self.frames.push(frame.len());
+    pub(crate) fn sends(&mut self, line: &str, frame: &[u8]) {
+        self.frames.push((line.to_owned(), frame.len()));
         self.bytes.extend(frame);
+    }
+
+    /// A parcel is whole. Nothing is sent in that call.
+    pub(crate) fn gives(&mut self, payments: u32, parcel: &[u8]) {
+        self.parcel = Some(payments);
+        self.bytes.extend(parcel);
     }
 
     /// A refusal of the page's request.
@@ -166,7 +179,7 @@ impl Reply {
     /// What is written, and the frames.
     pub fn parts(&self) -> (&[u8], Vec<&[u8]>) {
         let (written, mut rest) = self.bytes.split_at(self.write.map_or(0, |write| write.bytes));
-        let frames = self.frames.iter().map(|length| {
+        let frames = self.frames.iter().map(|(_, length)| {
             let (frame, others) = rest.split_at(*length);
             rest = others;
             frame

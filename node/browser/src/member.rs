@@ -1,12 +1,13 @@
-//! A device that has keys: its engine, and the link to its bank.
+//! A device that has keys: its engine, and its links to its bank and to boxes.
 
-use crate::call::Reply;
+use crate::call::{BANK, Reply};
 use crate::shelf::Store;
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_engine::ask;
+use hundi_engine::parcel::{self, Receiving};
 use hundi_engine::{
-    Answer, Command, Config, Engine, Input, Keys, LinkId, LinkKind, LoadError, Opening, Output,
-    Payload, Write,
+    Answer, Command, Config, Engine, Event as Told, Input, Keys, LinkId, LinkKind, LoadError,
+    Opening, Output, Payload, Write,
 };
 use hundi_ledger::codec::DecodeError;
 use hundi_ledger::id::{AuthorId, BankNumber};
@@ -18,15 +19,18 @@ use hundi_ledger::sign::{SecretKey, Verifier};
 use hundi_ledger::sync::TAG_ITEM;
 use hundi_service::Refusal;
 use hundi_service::codes::Hearing;
+use hundi_service::near::BoxName;
 use hundi_service::wallet::Order;
+use hundi_transports::container;
 use hundi_transports::socket::{End, Event};
+use std::collections::{BTreeMap, BTreeSet};
 use thiserror::Error;
 
 /// A phone keeps what is its own and nothing else: of a position of so many bits there is one author.
 const SCOPE_BITS: u8 = 64;
-/// Links at once: the bank's, and one for a code that is held to the camera.
-const LINKS_MAX: usize = 4;
-/// How often the bank hears that the phone is there.
+/// Links at once: the bank's, those of some boxes, and one for a code that is held to the camera.
+const LINKS_MAX: usize = 8;
+/// How often the other end hears that the phone is there.
 const KEEP_ALIVE_MS: u64 = 25_000;
 
 /// Who this device is.
@@ -73,11 +77,25 @@ impl Identity {
     }
 }
 
-/// The link to the bank.
+/// The link on one line.
 struct Link {
     id: LinkId,
     end: End,
     said_ms: u64,
+    /// Who has to be at the other end, unless that is the bank.
+    near: Option<BoxName>,
+    /// Whether that box has proved its key.
+    is_proved: bool,
+    parcel: Receiving,
+}
+
+impl Link {
+    fn say(&mut self, at: &Moment, line: &str, message: &[u8], reply: &mut Reply) {
+        if let Some(frame) = self.end.message(message) {
+            self.said_ms = at.now_ms;
+            reply.sends(line, &frame);
+        }
+    }
 }
 
 /// Time and randomness of one call.
@@ -103,7 +121,9 @@ pub(crate) struct Member {
     pub(crate) network: Network,
     pub(crate) author: AuthorId,
     engine: Engine,
-    link: Option<Link>,
+    /// The lines of boxes on which another key was proved.
+    pub(crate) replaced: BTreeSet<String>,
+    lines: BTreeMap<String, Link>,
     links: u64,
     given: u64,
     wake_ms: Option<u64>,
@@ -132,7 +152,8 @@ impl Member {
                 &mut verifier,
             )?
         };
-        Ok(Self { network, author, engine, link: None, links: 0, given: 0, wake_ms: None })
+        let (replaced, lines) = Default::default();
+        Ok(Self { network, author, engine, replaced, lines, links: 0, given: 0, wake_ms: None })
     }
 
     pub(crate) fn engine(&self) -> &Engine {
@@ -145,12 +166,20 @@ impl Member {
 
     pub(crate) fn is_online(&self) -> bool {
         let peers = self.engine.peers();
-        self.link.as_ref().is_some_and(|link| peers.iter().any(|peer| peer.link == link.id))
+        self.lines.get(BANK).is_some_and(|link| peers.iter().any(|peer| peer.link == link.id))
+    }
+
+    /// The boxes that it pays through: each has proved its key, and a session with it has ended.
+    pub(crate) fn boxes(&self) -> impl Iterator<Item = &BoxName> {
+        let peers = self.engine.peers();
+        let is_met = move |id| peers.iter().any(|peer| peer.link == id && peer.in_sync.is_some());
+        let links = self.lines.values().filter(move |link| link.is_proved && is_met(link.id));
+        links.filter_map(|link| link.near.as_ref())
     }
 
     /// When to be called again.
     pub(crate) fn wake_ms(&self) -> Option<u64> {
-        let alive = self.link.as_ref().map(|link| link.said_ms + KEEP_ALIVE_MS);
+        let alive = self.lines.values().map(|link| link.said_ms + KEEP_ALIVE_MS);
         self.wake_ms.into_iter().chain(alive).min()
     }
 
@@ -161,46 +190,99 @@ impl Member {
         let _none = self.engine.handle(0, [0; 32], Input::Persisted { number }, store);
     }
 
-    /// The socket to the bank is open.
-    pub(crate) fn connect(&mut self, at: &mut Moment, reply: &mut Reply) {
+    /// A line is open.
+    pub(crate) fn connect(
+        &mut self,
+        at: &mut Moment,
+        line: &str,
+        log: &mut Log<'_>,
+        reply: &mut Reply,
+    ) {
+        self.disconnect(at, line, log, reply);
+        let near = line.parse().ok();
+        if near.is_none() && line != BANK {
+            return reply.close.push(line.to_owned());
+        }
         let tag = &self.network.id().to_string()[..16];
         let (end, first) = End::initiate(tag.as_bytes(), at.draw());
         self.links += 1;
-        self.link = Some(Link { id: LinkId(self.links), end, said_ms: at.now_ms });
-        reply.sends(&first);
+        let (id, said_ms, parcel) = (LinkId(self.links), at.now_ms, Receiving::default());
+        self.lines
+            .insert(line.to_owned(), Link { id, end, said_ms, near, is_proved: false, parcel });
+        reply.sends(line, &first);
     }
 
-    pub(crate) fn disconnect(&mut self, at: &mut Moment, store: &mut Log<'_>, reply: &mut Reply) {
-        if let Some(link) = self.link.take() {
-            self.handle(at, Input::LinkDown { link: link.id }, store, reply);
+    pub(crate) fn disconnect(
+        &mut self,
+        at: &mut Moment,
+        line: &str,
+        log: &mut Log<'_>,
+        reply: &mut Reply,
+    ) {
+        if let Some(link) = self.lines.remove(line) {
+            self.handle(at, Input::LinkDown { link: link.id }, log, reply);
         }
     }
 
     pub(crate) fn frame(
         &mut self,
         at: &mut Moment,
+        line: &str,
         frame: &[u8],
-        store: &mut Log<'_>,
+        log: &mut Log<'_>,
         reply: &mut Reply,
     ) {
-        let Some(link) = &mut self.link else { return };
+        let Some(link) = self.lines.get_mut(line) else { return };
         let (id, taken) = (link.id, link.end.take(frame));
         if let Some(answer) = taken.reply {
-            reply.sends(&answer);
+            reply.sends(line, &answer);
         }
-        let input = match taken.event {
+        match taken.event {
             Some(Event::Up(hash)) => {
-                let kind = LinkKind::Mesh;
-                Input::LinkUp { link: id, handshake_hash: hash.0, initiator: true, kind }
+                let kind = if link.near.is_some() { LinkKind::Post } else { LinkKind::Mesh };
+                let up = Input::LinkUp { link: id, handshake_hash: hash.0, initiator: true, kind };
+                self.handle(at, up, log, reply);
             }
-            Some(Event::Message(bytes)) => Input::Message { link: id, bytes },
-            Some(Event::Down(_)) => {
-                reply.close = true;
-                return self.disconnect(at, store, reply);
+            Some(Event::Message(bytes)) if link.is_proved && Receiving::is_piece(&bytes) => {
+                if let Some(parcel) = link.parcel.take(&bytes) {
+                    let items = parcel.items.iter().map(Vec::as_slice);
+                    let packed = container::encode(items).ok().filter(|_| !parcel.items.is_empty());
+                    reply.gives(parcel.payments, &packed.unwrap_or_default());
+                }
             }
-            None => return,
+            Some(Event::Message(bytes)) => {
+                self.handle(at, Input::Message { link: id, bytes }, log, reply);
+            }
+            Some(Event::Down(_)) => reply.close.push(line.to_owned()),
+            None => {}
+        }
+        if reply.close.iter().any(|closed| closed == line) {
+            self.disconnect(at, line, log, reply);
+        }
+    }
+
+    /// Leaves a bank's answers at a box, and asks for its parcel.
+    pub(crate) fn carry(&mut self, at: &Moment, line: &str, answers: &[u8], reply: &mut Reply) {
+        let Some(link) = self.lines.get_mut(line).filter(|link| link.is_proved) else { return };
+        let answers = container::decode(answers).map(|contents| contents.items);
+        for message in parcel::leave(answers.unwrap_or_default()) {
+            link.say(at, line, &message, reply);
+        }
+    }
+
+    /// Whoever answers at the address of a box, and is not that box, hears of nobody whom this phone pays.
+    fn proved(&mut self, id: LinkId, author: &AuthorId, reply: &mut Reply) {
+        let Some((line, link)) = self.lines.iter_mut().find(|(_, link)| link.id == id) else {
+            return;
         };
-        self.handle(at, input, store, reply);
+        let Some(near) = &link.near else { return };
+        link.is_proved = near.has_key(author);
+        if link.is_proved {
+            self.replaced.remove(line);
+        } else {
+            self.replaced.insert(line.clone());
+            reply.close.push(line.clone());
+        }
     }
 
     /// Takes what was read from another phone's screen.
@@ -223,12 +305,13 @@ impl Member {
     }
 
     pub(crate) fn tick(&mut self, at: &mut Moment, store: &mut Log<'_>, reply: &mut Reply) {
-        if let Some(link) = &mut self.link
-            && link.said_ms + KEEP_ALIVE_MS <= at.now_ms
-            && let Some(frame) = link.end.keep_alive()
-        {
-            link.said_ms = at.now_ms;
-            reply.sends(&frame);
+        for (line, link) in &mut self.lines {
+            if link.said_ms + KEEP_ALIVE_MS <= at.now_ms
+                && let Some(frame) = link.end.keep_alive()
+            {
+                link.said_ms = at.now_ms;
+                reply.sends(line, &frame);
+            }
         }
         self.wake_ms = None;
         self.handle(at, Input::Tick, store, reply);
@@ -273,19 +356,19 @@ impl Member {
                             log.store.item(&key).map(|item| [&[TAG_ITEM], &item[..]].concat())
                         }
                     };
-                    let held = self.link.as_mut().filter(|held| held.id == link);
-                    if let (Some(held), Some(message)) = (held, message)
-                        && let Some(frame) = held.end.message(&message)
-                    {
-                        held.said_ms = at.now_ms;
-                        reply.sends(&frame);
+                    let held = self.lines.iter_mut().find(|(_, held)| held.id == link);
+                    if let (Some((line, held)), Some(message)) = (held, message) {
+                        held.say(at, line, &message, reply);
                     }
                 }
                 Output::CloseLink { link, .. } => {
-                    if let Some(mut held) = self.link.take_if(|held| held.id == link) {
-                        held.end.goodbye().iter().for_each(|frame| reply.sends(frame));
-                        reply.close = true;
+                    for (line, mut held) in self.lines.extract_if(.., |_, held| held.id == link) {
+                        held.end.goodbye().iter().for_each(|frame| reply.sends(&line, frame));
+                        reply.close.push(line);
                     }
+                }
+                Output::Event { event: Told::LinkProved { link, author }, .. } => {
+                    self.proved(link, &author, reply);
                 }
                 Output::Answer { answer, .. } => said = Some(answer),
                 Output::WakeAt { ms } => self.wake_ms = Some(ms),

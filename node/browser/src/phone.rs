@@ -12,6 +12,7 @@ use hundi_engine::Write;
 use hundi_ledger::ask::Asking;
 use hundi_ledger::id::BankNumber;
 use hundi_ledger::record::network::Network;
+use hundi_service::near::BoxName;
 use hundi_service::{Refusal, codes};
 use serde_json::Value;
 
@@ -82,11 +83,16 @@ impl Phone {
                 self.set_clock(call.now_ms, bank_ms);
                 Ok(Value::Null)
             }
-            What::Connected => self.with(|member, _| member.connect(&mut at, &mut reply)),
-            What::Frame => self.with(|member, log| member.frame(&mut at, bytes, log, &mut reply)),
-            What::Disconnected => {
-                self.with(|member, log| member.disconnect(&mut at, log, &mut reply))
+            What::Connected(line) => {
+                self.with(|member, log| member.connect(&mut at, &line, log, &mut reply))
             }
+            What::Frame(line) => {
+                self.with(|member, log| member.frame(&mut at, &line, bytes, log, &mut reply))
+            }
+            What::Disconnected(line) => {
+                self.with(|member, log| member.disconnect(&mut at, &line, log, &mut reply))
+            }
+            What::Carry(line) => self.with(|member, _| member.carry(&at, &line, bytes, &mut reply)),
             What::Tick => self.with(|member, log| member.tick(&mut at, log, &mut reply)),
         };
         match answer {
@@ -163,6 +169,10 @@ impl Phone {
         if path == "/v1/phone" {
             return said(&self.shown());
         }
+        if path == "/v1/box" {
+            let text = body.as_ref().and_then(|body| body["text"].as_str());
+            return said(&text.and_then(BoxName::find).map(|name| name.to_string()));
+        }
         let member = self.member.as_mut();
         let member =
             member.ok_or_else(|| Refusal::conflict("this phone has joined no bank yet"))?;
@@ -192,6 +202,8 @@ impl Phone {
             digits: digits.map(|(newcomer, _)| newcomer.digits()),
             clock_ahead_s: self.clock_ahead_ms / 1000,
             online: member.is_some_and(Member::is_online),
+            boxes: member.iter().flat_map(|it| it.boxes()).map(ToString::to_string).collect(),
+            replaced: member.iter().flat_map(|it| it.replaced.iter().cloned()).collect(),
         }
     }
 

@@ -5,6 +5,7 @@ use crate::member::{Log, Member, Moment};
 use hundi_api::Typed;
 use hundi_api::codes::Code;
 use hundi_api::wallet::Request;
+use hundi_service::near::BoxName;
 use hundi_service::routes::{self, Driver, Look, Own, Seen, named};
 use hundi_service::wallet::{self, Order};
 use hundi_service::{Refusal, codes};
@@ -50,7 +51,8 @@ impl<'a> Device<'a> {
         match which {
             Own::History => said(&wallet::history(engine, store)),
             Own::Request => {
-                let request = self.carry_out(wallet::request(read(body)?, Vec::new())?)?;
+                let hints = self.member.boxes().take(1).map(BoxName::hint).collect();
+                let request = self.carry_out(wallet::request(read(body)?, hints)?)?;
                 let uri = wallet::link(self.member.engine(), self.log.store, &request, self.origin);
                 said(&Request { uri, ..wallet::shown(&request, false) })
             }

@@ -15,6 +15,8 @@ pub struct Config {
     pub scope_bits: u8,
     /// Whether to report, with [`crate::Event::Intake`], what a bank wants although no relay carries it.
     pub intake: bool,
+    /// Whether this node is a village's box: it keeps payments for the pages that they pay, and gives parcels to couriers.
+    pub is_box: bool,
     /// Authors kept in memory between calls; the others are read when they are asked for.
     pub resident_authors: usize,
     /// Links served at once, at most [`LINKS_MAX`].
@@ -28,6 +30,7 @@ impl Default for Config {
             prove_links: true,
             scope_bits: 0,
             intake: false,
+            is_box: false,
             resident_authors: RESIDENT_AUTHORS_MAX,
             links: LINKS_MAX,
         }

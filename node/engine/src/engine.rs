@@ -9,6 +9,7 @@ mod errands;
 mod hear;
 mod shown;
 mod take;
+mod village;
 
 pub use shown::Status;
 
@@ -18,6 +19,7 @@ use crate::input::{Command, Input, Source};
 use crate::limits::PUBLISH_ITEMS_MAX;
 use crate::links::Links;
 use crate::output::{Acceptance, Answer, Output, Outputs, Published};
+use crate::post::Post;
 use crate::relay::Relay;
 use crate::step::{Step, Stored, View};
 use crate::wallet::{Unable, Wallet};
@@ -30,6 +32,7 @@ pub struct Engine {
     relay: Relay,
     wallet: Option<Wallet>,
     links: Links,
+    post: Option<Post>,
     stored: Stored,
     last: u64,
     durable: u64,
@@ -41,11 +44,13 @@ impl Engine {
         config: Config,
         relay: Relay,
         wallet: Option<Wallet>,
+        post: Post,
         stored: Stored,
     ) -> Self {
         let own = wallet.as_ref().map(Wallet::author);
         let links = Links::new(relay.replica().network(), own, &config);
-        Self { config, relay, wallet, links, stored, last: 0, durable: 0, failed: false }
+        let post = config.is_box.then_some(post);
+        Self { config, relay, wallet, links, post, stored, last: 0, durable: 0, failed: false }
     }
 
     /// What verifies all that arrives. Devices in one process may share one that remembers, by

@@ -23,6 +23,9 @@ pub enum LinkKind {
     /// A payer with the payee whose request it was shown: offers and their answers, nothing else.
     /// Neither end says who it is, beyond what the payment says.
     Payment,
+    /// A phone's page, which opens it, with its village's box. As [`LinkKind::Mesh`], but the page says whom it pays, hears only what
+    /// concerns it, and may carry parcels.
+    Post,
 }
 
 /// Where an item came from; it is not sent back there.

@@ -3,7 +3,7 @@
 //! [`Engine::handle`] takes the time, fresh entropy and one [`Input`], and returns what the driver
 //! does next, as [`Outputs`]. Sockets, files, clocks and randomness are left to whoever drives it; [`output`] says what is
 //! asked of a driver. Three owners have what a device knows, and the engine passes news between them: the relay (what is
-//! carried for everybody), the wallet (what is this device's own) and the links.
+//! carried for everybody), the wallet (what is this device's own) and the links. A village's box has a post office besides.
 #![no_std]
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
@@ -18,9 +18,12 @@ pub mod limits;
 mod links;
 mod load;
 mod message;
+mod offer;
 mod open;
 pub mod output;
+pub mod parcel;
 mod payment;
+mod post;
 mod prove;
 mod relay;
 mod step;

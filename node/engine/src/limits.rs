@@ -109,6 +109,36 @@ pub const RESIDENT_AUTHORS_MAX: usize = 4096;
 /// Summaries of authors that one call stores after a load in full: at most some MB in one persist.
 pub const SUMMARIES_PER_CALL_MAX: usize = 8192;
 
+/// Letters that a box keeps: a large village's week. Most are half a KB.
+pub const LETTERS_MAX: usize = 16_384;
+
+/// Of those, payments of one payer that wait for their payees: two windows.
+pub const LETTERS_PER_PAYER_MAX: usize = 2 * CARRY_WINDOW as usize;
+
+/// Of those, answers of one payee: a busy shop's week.
+pub const LETTERS_PER_PAYEE_MAX: usize = 2048;
+
+/// Of those, payments whose payee the box does not know. Every page that comes is offered all of them.
+pub const LETTERS_TO_WHOMEVER_MAX: usize = 64;
+
+/// Seconds for which a box keeps a decided payment for a payee who does not come. Its bank tells it for longer.
+pub const LETTER_KEPT_S: u32 = 14 * 24 * 3600;
+
+/// The same where it does not know the payee.
+pub const LETTER_TO_WHOMEVER_KEPT_S: u32 = 3 * 24 * 3600;
+
+/// Pages that a box remembers, to ask their banks for their limits.
+pub const VILLAGERS_MAX: usize = 1024;
+
+/// Bytes of the items in a parcel: some two thousand payments. The next courier takes the rest.
+pub const PARCEL_BYTES_MAX: usize = 1 << 20;
+
+/// Bytes of it for payers from elsewhere: they may be a whole bank's, and a courier's network is slow.
+pub const PARCEL_OTHERS_BYTES_MAX: usize = 64 * 1024;
+
+/// Milliseconds between two parcels on one link: making one looks at every author.
+pub const PARCEL_EVERY_MS: u64 = 2_000;
+
 /// Outputs of one call besides deletions: the items and messages of one sync turn, or what
 /// publishing a full command sends to every link.
 pub const OUTPUTS_MAX: usize = 4 * (PUBLISH_ITEMS_MAX * LINKS_MAX + ITEMS_PER_TURN_MAX);

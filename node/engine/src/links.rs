@@ -10,6 +10,7 @@ mod peer;
 mod places;
 mod push;
 mod session;
+mod village;
 
 pub(crate) use link::Link;
 pub use peer::Peer;
@@ -17,7 +18,7 @@ pub use peer::Peer;
 use crate::config::Config;
 use crate::input::{LinkId, LinkKind};
 use crate::limits::LINKS_MAX;
-use crate::message::{Message, Prove, Reply, TAG_SYNC_LAST};
+use crate::message::{Answered, Message, Prove, Reply, TAG_SYNC_LAST};
 use crate::output::{CloseReason, Event, Output, Payload, Published};
 use crate::prove;
 use crate::step::Step;
@@ -43,6 +44,19 @@ pub(crate) enum Heard {
     Offer(Offer),
     /// That a payee has no verdict yet.
     NotNow { entry: Hash, reason: NotNow },
+    /// What only a page says to a box.
+    Posted(Posted),
+}
+
+/// What a page has said to this box.
+#[allow(clippy::large_enum_variant)] // Short-lived.
+pub(crate) enum Posted {
+    /// Its own payment, and whom it is for.
+    Payment { payee: AuthorId, offer: Offer },
+    /// That it has taken one.
+    Answered(Answered),
+    /// That it carries the parcel.
+    Courier,
 }
 
 pub(crate) struct Links {
@@ -108,7 +122,7 @@ impl Links {
     ) -> Option<Heard> {
         let link = self.links.get_mut(&id)?;
         link.heard_ms = step.now_ms;
-        let mesh = link.kind != LinkKind::Payment;
+        let (mesh, is_page) = (link.kind != LinkKind::Payment, link.is_page());
         match bytes.first() {
             Some(1..=TAG_SYNC_LAST) if !mesh => {}
             Some(&TAG_ITEM) if link.session.is_none() => {
@@ -124,7 +138,19 @@ impl Links {
                     return Some(Heard::NotNow { entry, reason });
                 }
                 Ok(Message::Prove(prove)) if mesh && self.proves(step, id, prove) => return None,
-                Ok(Message::Prove(_)) | Err(_) => {}
+                Ok(Message::Post { payee, offer }) if is_page => {
+                    return Some(Heard::Posted(Posted::Payment { payee, offer }));
+                }
+                Ok(Message::Answered(said)) if is_page => {
+                    return Some(Heard::Posted(Posted::Answered(said)));
+                }
+                Ok(Message::ParcelItem(item)) if is_page => {
+                    return Some(Heard::Item(item.to_vec()));
+                }
+                Ok(Message::ParcelEnd { .. }) if is_page => {
+                    return Some(Heard::Posted(Posted::Courier));
+                }
+                Ok(_) | Err(_) => {}
             },
         }
         self.misbehaved(step, id);
@@ -186,9 +212,10 @@ impl Links {
         }
     }
 
-    /// Says something to every node of the mesh.
+    /// Says something to every node of the mesh. A page has its own words for a box.
     pub(crate) fn say_to_all(&self, step: &mut Step<'_>, message: &[u8]) {
-        for (id, _) in self.links.iter().filter(|(_, link)| link.kind != LinkKind::Payment) {
+        let hears = |link: &Link| link.kind != LinkKind::Payment && !link.is_box();
+        for (id, _) in self.links.iter().filter(|(_, link)| hears(link)) {
             step.send(*id, Payload::Message(message.to_vec()));
         }
     }

@@ -1,5 +1,5 @@
 //! The engine's own messages on a link, beside those of a sync session (tags 1 to 15): an offer,
-//! an answer to one, and the proof of a key.
+//! an answer to one, and the proof of a key. Letters and parcels go only between a page and a box, so no earlier release hears of them.
 
 use crate::limits::MESSAGE_BYTES_MAX;
 use alloc::vec::Vec;
@@ -13,6 +13,10 @@ use hundi_ledger::verdict::payee::NotNow;
 const TAG_OFFER: u8 = 16;
 const TAG_REPLY: u8 = 17;
 const TAG_PROVE: u8 = 18;
+const TAG_POST: u8 = 19;
+const TAG_ANSWERED: u8 = 20;
+pub(crate) const TAG_PARCEL_ITEM: u8 = 21;
+pub(crate) const TAG_PARCEL_END: u8 = 22;
 
 /// The tag of a session's opening message.
 pub(crate) const TAG_SYNC_OPEN: u8 = 1;
@@ -37,11 +41,34 @@ pub(crate) struct Prove {
     pub(crate) signature: Signature,
 }
 
+/// That the sender has taken a payment. A receipt does not say which one it is about.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub(crate) struct Answered {
+    pub(crate) payer: AuthorId,
+    pub(crate) entry: Hash,
+    pub(crate) sequence: u32,
+    /// None where the bank had decided before the payee heard of it.
+    pub(crate) receipt: Option<Hash>,
+    pub(crate) is_refusal: bool,
+}
+
 #[allow(clippy::large_enum_variant)] // Short-lived.
 pub(crate) enum Message {
     Offer(Offer),
     Reply(Reply),
     Prove(Prove),
+    /// An offer for that payee.
+    Post {
+        payee: AuthorId,
+        offer: Offer,
+    },
+    Answered(Answered),
+    /// One item of a box's parcel, or of a courier's answers.
+    ParcelItem(List<u8, ITEM_BYTES_MAX>),
+    /// That was all. From a courier it asks for the parcel.
+    ParcelEnd {
+        payments: u32,
+    },
 }
 
 impl Message {
@@ -51,6 +78,15 @@ impl Message {
             TAG_OFFER => Message::Offer(Offer::decode(rest)?),
             TAG_REPLY => Message::Reply(codec::decode(rest, MESSAGE_BYTES_MAX)?),
             TAG_PROVE => Message::Prove(codec::decode(rest, MESSAGE_BYTES_MAX)?),
+            TAG_POST => {
+                let (payee, offer) = codec::decode(rest, MESSAGE_BYTES_MAX)?;
+                Message::Post { payee, offer }
+            }
+            TAG_ANSWERED => Message::Answered(codec::decode(rest, MESSAGE_BYTES_MAX)?),
+            TAG_PARCEL_ITEM => Message::ParcelItem(codec::decode(rest, MESSAGE_BYTES_MAX)?),
+            TAG_PARCEL_END => {
+                Message::ParcelEnd { payments: codec::decode(rest, MESSAGE_BYTES_MAX)? }
+            }
             other => return Err(DecodeError::Tag(other)),
         })
     }
@@ -60,6 +96,10 @@ impl Message {
             Message::Offer(offer) => (TAG_OFFER, offer.encode()),
             Message::Reply(reply) => (TAG_REPLY, codec::encode(reply)),
             Message::Prove(prove) => (TAG_PROVE, codec::encode(prove)),
+            Message::Post { payee, offer } => (TAG_POST, codec::encode(&(payee, offer))),
+            Message::Answered(said) => (TAG_ANSWERED, codec::encode(said)),
+            Message::ParcelItem(item) => (TAG_PARCEL_ITEM, codec::encode(item)),
+            Message::ParcelEnd { payments } => (TAG_PARCEL_END, codec::encode(payments)),
         };
         let mut bytes = alloc::vec![tag];
         bytes.extend_from_slice(&rest);

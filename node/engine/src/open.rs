@@ -8,6 +8,7 @@
 use crate::config::Config;
 use crate::engine::Engine;
 use crate::error::LoadError;
+use crate::post::Post;
 use crate::relay::{Faults, Relay, author_of, is_mark, is_summary, marks};
 use crate::step::Stored;
 use crate::wallet::{Keys, Wallet};
@@ -85,6 +86,7 @@ impl Opening {
         shelf: &dyn Shelf,
     ) -> Result<Engine, LoadError> {
         let faults = Faults::take(&mut self.state)?;
+        let post = Post::take(&mut self.state)?;
         let mut replica = self.replica;
         let mut wallet = Wallet::load(replica.network(), keys, self.state)?;
         let (mut stored, mut superfluous) = (Stored::default(), Vec::new());
@@ -98,7 +100,7 @@ impl Opening {
         }
         let mut relay = Relay::new(replica, faults, true, config.intake);
         relay.let_go(superfluous, Vec::new());
-        Ok(Engine::assemble(config, relay, wallet, stored))
+        Ok(Engine::assemble(config, relay, wallet, post, stored))
     }
 }
 

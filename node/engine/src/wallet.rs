@@ -27,6 +27,7 @@ mod request;
 mod sign;
 mod stop;
 mod update;
+mod village;
 
 pub use crate::error::{PayError, RefundError, RequestError, SignError, Unable};
 pub use crate::payment::{PaymentState, Purpose};

@@ -9,6 +9,7 @@ pub mod codes;
 pub mod duration;
 pub mod link;
 pub mod money;
+pub mod near;
 pub mod origin;
 mod parts;
 pub mod pasted;

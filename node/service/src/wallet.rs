@@ -2,6 +2,7 @@
 
 use crate::Refusal;
 use crate::money::in_major_units;
+use crate::near::BoxName;
 use crate::parts::whole;
 use crate::pasted;
 use crate::reason::{code, not_paid, not_read, reason};
@@ -77,6 +78,7 @@ pub fn balance(engine: &Engine, shelf: &dyn Shelf, now: u32) -> Result<Balance, 
         left_minor: sum(|grant| grant.left),
         can_pay_now_minor: grants.iter().map(|grant| grant.cap.minor()).max().unwrap_or(0),
         can_pay_in_parts_minor: balance.in_parts.minor(),
+        payments_left: grants.iter().map(|grant| grant.payments_left).max().unwrap_or(0),
         expiry: grants.iter().map(|grant| grant.expiry.into()).max(),
         grants: grants.iter().map(shown).collect(),
         asked_minor: balance.asked.map(Amount::minor),
@@ -131,6 +133,7 @@ pub fn read_request(engine: &Engine, shelf: &dyn Shelf, body: &Link) -> Result<A
         is_own: engine.own_author() == Some(asked.payee),
         standing: asked.request.is_standing(),
         takes_parts: asked.takes_parts(),
+        near: box_of(&asked).or_else(|| BoxName::find(&body.uri)).map(|name| name.to_string()),
     })
 }
 
@@ -184,7 +187,13 @@ pub fn link(engine: &Engine, shelf: &dyn Shelf, request: &PaymentRequest, origin
     let known = engine.author(&request.payee, shelf);
     let named = known.and_then(|known| known.grants().rev().find(|it| it.display_name.is_some()));
     let text = named.and_then(|grant| request.to_named(grant));
-    format!("{origin}/#{}", text.unwrap_or_else(|| request.to_uri()))
+    // A request with a name has no hints, and earlier pages read only what is behind `#`.
+    let near = box_of(request).filter(|_| text.is_some()).map(|name| format!("?{}", name.hint()));
+    format!("{origin}/{}#{}", near.unwrap_or_default(), text.unwrap_or_else(|| request.to_uri()))
+}
+
+fn box_of(request: &PaymentRequest) -> Option<BoxName> {
+    request.hints.iter().find_map(|hint| BoxName::find(hint))
 }
 
 /// A request as its payee shows it.

@@ -1,17 +1,18 @@
 //! What the node knows, whom it meets, and what it takes and gives as a file.
 
 use super::described::File;
-use super::{App, Body, Refused};
+use super::{App, Body, Refused, Shared};
 use crate::daemon::Adapter;
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::State;
 use hundi_api::Done;
-use hundi_api::mesh::{Bluetooth, Dial, Imported, Peer, Peers, Reach, Status};
+use hundi_api::mesh::{Bluetooth, Dial, Imported, Near, Peer, Peers, Reach, Status};
 use hundi_engine::ask;
 use hundi_engine::output::Published;
 use hundi_ledger::id::AuthorId;
 use hundi_transports::container;
+use std::net::SocketAddr;
 use std::time::UNIX_EPOCH;
 
 /// Items that are handed to the engine in one command.
@@ -20,7 +21,9 @@ const IMPORT_CHUNK: usize = hundi_engine::limits::PUBLISH_ITEMS_MAX;
 pub(super) async fn status(State(app): App) -> Result<Json<Status>, Refused> {
     let listen = app.daemon.listening().await?;
     let (status, frozen) = app.daemon.ask(|engine, _| (engine.status(), frozen(engine))).await?;
+    let near = near(&app, &listen).await?;
     Ok(Json(Status {
+        near,
         network: app.network.to_string(),
         author: Some(app.identity.author.to_string()),
         sealing_key: app.identity.sealing.to_string(),
@@ -35,6 +38,18 @@ pub(super) async fn status(State(app): App) -> Result<Json<Status>, Refused> {
         links: status.links as u64,
         stopped: status.stopped,
         bluetooth: app.daemon.bluetooth().map(bluetooth),
+    }))
+}
+
+async fn near(app: &Shared, listens: &[SocketAddr]) -> Result<Option<Near>, Refused> {
+    if app.identity.near.is_none() {
+        return Ok(None);
+    }
+    let peers = app.daemon.peers().await?;
+    Ok(Some(Near {
+        names: app.identity.box_names(listens).iter().map(ToString::to_string).collect(),
+        phones: peers.iter().filter(|it| it.address == crate::daemon::Peer::PAGE).count() as u64,
+        letters: app.daemon.ask(|engine, _| engine.letters_waiting()).await? as u64,
     }))
 }
 

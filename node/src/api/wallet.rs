@@ -5,6 +5,7 @@ use super::described::Routes;
 use super::window::Window;
 use super::{App, Body, Refused, Shared};
 use crate::daemon::{Daemon, NoBluetooth, SEARCH_S};
+use crate::near::BoxName;
 use axum::Json;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Path, Query, State};
@@ -95,7 +96,8 @@ async fn request(State(app): App, Body(body): Body<AskMoney>) -> Result<Json<Req
     let invitation = ble.then(|| app.daemon.invitation()).transpose()?;
     let addresses = app.daemon.listening().await?;
     let nearby = invitation.iter().map(|invitation| invitation.session.encode());
-    let hints = nearby.chain(addresses.iter().map(|address| address.to_string()));
+    let near = app.identity.box_names(&addresses).first().map(BoxName::hint);
+    let hints = nearby.chain(near).chain(addresses.iter().map(|address| address.to_string()));
     let request = carry_out(&app.daemon, wallet::request(body, hints.collect())?).await?;
     if let Some(invitation) = invitation {
         app.daemon.show(invitation, &request).await?;

@@ -26,10 +26,7 @@ const TEXT_MAX: usize = 500;
 const PATIENCE: Duration = Duration::from_secs(30);
 
 pub(super) fn account(home: &Home, bank: &str) -> Result<Report, Failure> {
-    let origin = address(bank).ok_or_else(|| {
-        let wrong = format!("{bank:?} is no address: write it as in https://pay.example.org");
-        Failure::usage(anyhow!(wrong))
-    })?;
+    let origin = address(bank)?;
     let (keys, network) = (device::keys(home)?, home.network()?.id());
     let agent = agent(&origin);
     let told: Bank = answer(&origin, agent.get(format!("{origin}/v1/bank")).call())?;
@@ -53,11 +50,13 @@ pub(super) fn account(home: &Home, bank: &str) -> Result<Report, Failure> {
 }
 
 /// The bank's address in whatever somebody has copied: also that of one of its pages, or only its name.
-fn address(text: &str) -> Option<String> {
+pub(super) fn address(text: &str) -> Result<String, Failure> {
     let text = pasted(text);
     let (scheme, rest) = text.split_once("://").unwrap_or(("https", text));
-    let host = rest.split(['/', '?', '#']).next()?;
-    origin(&format!("{scheme}://{host}"))
+    let host = rest.split(['/', '?', '#']).next().unwrap_or_default();
+    origin(&format!("{scheme}://{host}")).ok_or_else(|| {
+        Failure::usage(anyhow!("{text:?} is no address: write it as in https://pay.example.org"))
+    })
 }
 
 fn agent(origin: &str) -> Agent {
@@ -137,6 +136,7 @@ mod tests {
             request: None,
         };
         let account = |lines| Account {
+            near: None,
             account: String::new(),
             name: "Asha\r\n".to_owned(),
             currency: "INR".to_owned(),
@@ -163,11 +163,14 @@ mod tests {
             "pay.example.org",
             "https://pay.example.org:443/#HUNDI:1",
         ] {
-            assert_eq!(address(text).as_deref(), Some("https://pay.example.org"), "{text:?}");
+            assert_eq!(address(text).ok().as_deref(), Some("https://pay.example.org"), "{text:?}");
         }
-        assert_eq!(address("http://127.0.0.1:8080/").as_deref(), Some("http://127.0.0.1:8080"));
+        assert_eq!(
+            address("http://127.0.0.1:8080/").ok().as_deref(),
+            Some("http://127.0.0.1:8080")
+        );
         for text in ["", "ftp://pay.example.org", "my bank"] {
-            assert_eq!(address(text), None, "{text:?}");
+            assert_eq!(address(text).ok(), None, "{text:?}");
         }
     }
 }

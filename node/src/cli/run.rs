@@ -1,12 +1,15 @@
 //! `run`: the daemon with its local API, until interrupted.
 
 use anyhow::Context;
+use hundi_engine::limits::LINKS_MAX;
 use hundi_node::api;
 use hundi_node::command_line::{EVERYBODY, Failure, NetworkArgs, Report};
 use hundi_node::daemon::{Config, Daemon, StartError};
 use hundi_node::device;
 use hundi_node::home::Home;
+use hundi_node::near;
 use serde_json::json;
+use std::net::SocketAddr;
 use tokio::net::TcpListener;
 
 /// What `run` takes.
@@ -18,12 +21,19 @@ pub(super) struct RunArgs {
     /// yours. It still keeps the warnings about everybody who paid twice.
     #[arg(long, value_name = "N", default_value_t = 0, value_parser = clap::value_parser!(u8).range(0..=16))]
     scope_bits: u8,
+    /// Be a village's box: answer the wallets of phones at this address of the local network, or
+    /// at all of them with 0.0.0.0. Phones call port 4250.
+    #[arg(long, value_name = "ADDRESS", conflicts_with = "scope_bits", value_parser = near::parse_near)]
+    near: Option<SocketAddr>,
+    /// Answer callers from public addresses there, too.
+    #[arg(long, requires = "near")]
+    near_anybody: bool,
     /// The one address whose page may show this device's page beside others.
     #[arg(long, value_name = "ORIGIN", hide = true)]
     framed_by: Option<String>,
 }
 
-/// Links that a device serves at once: a market square has some dozens of phones.
+/// Links that a device serves at once: a market square has some dozens of phones. A box serves all that an engine can.
 const LINKS: usize = 64;
 
 pub(super) fn run(home: &Home, args: RunArgs) -> Result<Report, Failure> {
@@ -34,9 +44,9 @@ pub(super) fn run(home: &Home, args: RunArgs) -> Result<Report, Failure> {
 }
 
 async fn serve(home: &Home, args: RunArgs) -> Result<Report, Failure> {
-    let RunArgs { network: args, scope_bits, framed_by } = args;
+    let RunArgs { network: args, scope_bits, near, near_anybody, framed_by } = args;
     let keys = device::keys(home)?;
-    let identity = api::Identity { author: keys.author, sealing: keys.sealing.public() };
+    let identity = api::Identity { author: keys.author, sealing: keys.sealing.public(), near };
     let network = home.network()?;
     let config = Config {
         network: network.clone(),
@@ -48,7 +58,8 @@ async fn serve(home: &Home, args: RunArgs) -> Result<Report, Failure> {
         reach: args.reach.filter(|it| *it != [EVERYBODY]).map(|it| it.into_iter().collect()),
         engine: hundi_engine::Config {
             scope_bits,
-            links: LINKS,
+            is_box: near.is_some(),
+            links: if near.is_some() { LINKS_MAX } else { LINKS },
             ..hundi_engine::Config::default()
         },
         free_bytes_min: 0,
@@ -58,6 +69,10 @@ async fn serve(home: &Home, args: RunArgs) -> Result<Report, Failure> {
         .with_context(|| format!("cannot open the local API at {}: choose another --api", args.api))
         .map_err(Failure::lacks)?;
     let address = listener.local_addr().context("local API").map_err(Failure::lacks)?;
+    let phones = match near {
+        Some(address) => Some(open_for_phones(address).await?),
+        None => None,
+    };
     let (daemon, _unheard, task) = Daemon::start(config).await.map_err(start_failure)?;
     let peers = daemon.transport().set_peers(args.peers.into_iter().collect()).await;
     peers.map_err(Failure::usage)?;
@@ -65,7 +80,12 @@ async fn serve(home: &Home, args: RunArgs) -> Result<Report, Failure> {
     tracing::info!(%address, network = %network.id(), "the local API is ready");
     let service =
         api::serve(listener, daemon.clone(), network.id(), identity, token, framed_by.as_deref());
+    let phones = async {
+        let Some(listener) = phones else { return std::future::pending().await };
+        near::serve(listener, daemon.clone(), near_anybody).await
+    };
     let outcome = tokio::select! {
+        served = phones => served.context("phones are not answered any more").map_err(Failure::lacks),
         stopped = task => Err(stopped_failure(stopped)),
         served = service => served.context("the local API stopped").map_err(Failure::lacks),
         () = interrupted() => Ok(()),
@@ -73,6 +93,16 @@ async fn serve(home: &Home, args: RunArgs) -> Result<Report, Failure> {
     daemon.stop().await;
     home.withdraw_api();
     outcome.map(|()| Report::new("", json!({ "stopped": true })))
+}
+
+async fn open_for_phones(address: SocketAddr) -> Result<TcpListener, Failure> {
+    if address.port() != near::PORT {
+        tracing::warn!("phones call port {}: pass that on to {address}", near::PORT);
+    }
+    let listener = TcpListener::bind(address).await;
+    let why = "is it an address of this machine, and does no other box run here?";
+    let listener = listener.with_context(|| format!("cannot answer phones at {address}: {why}"));
+    listener.map_err(Failure::lacks)
 }
 
 /// The daemon ended of itself: only a failed store does that.

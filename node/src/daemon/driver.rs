@@ -358,7 +358,8 @@ impl Driver {
             match event {
                 LinkEvent::Up(info) => {
                     let link = Carrier::Socket.number(info.link);
-                    self.link_up(link, "page".to_owned(), info, LinkKind::Mesh).await;
+                    let kind = if self.engine.is_box() { LinkKind::Post } else { LinkKind::Mesh };
+                    self.link_up(link, Peer::PAGE.to_owned(), info, kind).await;
                 }
                 LinkEvent::Message { link, bytes } => {
                     self.input(Input::Message { link: Carrier::Socket.number(link), bytes }).await;

@@ -85,6 +85,11 @@ pub struct Peer {
     pub in_sync: Option<bool>,
 }
 
+impl Peer {
+    /// The address of every page.
+    pub const PAGE: &str = "page";
+}
+
 struct Link {
     queue: mpsc::Sender<Vec<u8>>,
     peer: Peer,

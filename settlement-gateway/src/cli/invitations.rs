@@ -15,7 +15,7 @@ use hundi_node::client::Client;
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::home::replace_private;
 use hundi_node::money::{parse_amount, parse_currency, show};
-use hundi_node::pages::{WALLET, Words};
+use hundi_node::paper::{escape, fill, in_all_languages};
 use hundi_node::qr;
 use std::fs::File;
 use std::path::PathBuf;
@@ -110,35 +110,10 @@ pub(super) fn invite(client: &Client, args: &InviteArgs) -> Result<Report, Failu
             ("{url}", escape(url)),
             ("{code}", qr::for_paper(url).map_err(no_code)?),
         ];
-        // Only what stands in the paper itself is filled in, and not what a name says.
-        let mut paper = String::new();
-        for piece in PAPER.split_inclusive('}') {
-            let filled =
-                page.iter().find_map(|(mark, text)| Some((piece.strip_suffix(mark)?, text)));
-            match filled {
-                Some((before, text)) => paper += &format!("{before}{text}"),
-                None => paper += piece,
-            }
-        }
-        replace_private(file, paper.as_bytes()).map_err(Failure::lacks)?;
+        replace_private(file, fill(PAPER, &page).as_bytes()).map_err(Failure::lacks)?;
         shown += &format!("{}: print it, and hand it over\n", file.display());
     }
     Ok(Report::answered(shown, &invited))
-}
-
-/// Texts of the wallet as HTML: an element for each language, with one for each text in it.
-fn in_all_languages(outer: &str, inner: &str, names: &[&str]) -> String {
-    let language = |(tag, words): (&str, Words)| {
-        let texts = names.iter().filter_map(|name| words.get(*name));
-        let texts: Vec<_> =
-            texts.map(|text| format!("<{inner}>{}</{inner}>", escape(text))).collect();
-        format!("<{outer} lang=\"{tag}\">{}</{outer}>\n", texts.concat())
-    };
-    WALLET.languages().into_iter().map(language).collect()
-}
-
-fn escape(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }
 
 pub(super) fn list(client: &Client, withdraw: Option<&str>) -> Result<Report, Failure> {
@@ -204,8 +179,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_stays_text() {
-        assert_eq!(escape("<b>\"Ravi\" & Co"), "&lt;b&gt;&quot;Ravi&quot; &amp; Co");
+    fn the_paper_has_its_marks() {
         for mark in ["{name}", "{bank}", "{until}", "{url}", "{code}"] {
             assert!(PAPER.contains(mark), "{mark}");
         }

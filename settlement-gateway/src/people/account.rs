@@ -3,7 +3,7 @@
 
 use super::{Here, People, now_ms};
 use crate::problem::{Body, Problem, query};
-use crate::register::{Register, invitation};
+use crate::register::{Register, invitation, villages};
 use crate::service::books::held;
 use crate::service::customer::contacts::CONTACTS_MAX;
 use crate::service::customer::{devices, requests};
@@ -208,5 +208,6 @@ async fn tell(
     let lines = moved(app, known).await?;
     let (name, currency) = (row.name, currency.code());
     let account = customer.to_string();
-    Ok(Json(Account { account, name, currency, balance_minor, devices, lines }))
+    let near = app.registered(move |register| villages::of(register, &customer)).await?.near;
+    Ok(Json(Account { account, name, currency, balance_minor, devices, lines, near }))
 }

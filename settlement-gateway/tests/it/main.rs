@@ -38,4 +38,5 @@ mod scrape;
 mod softhsm;
 mod stuck;
 mod verdicts;
+mod villages;
 mod writes;

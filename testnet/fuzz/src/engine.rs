@@ -47,7 +47,8 @@ fn load(seed: u8, items: Vec<Vec<u8>>, state: Vec<(Vec<u8>, Vec<u8>)>) -> Engine
     };
     let network = world::world().network.clone();
     let loaded = Engine::load(
-        Config::default(),
+        // So that a link of any kind may come up.
+        Config { is_box: true, ..Config::default() },
         network,
         Some(keys),
         items,
@@ -181,7 +182,7 @@ fn run(bytes: &[u8]) -> [Device; 2] {
                         link: LinkId(links),
                         handshake_hash: [*with; 32],
                         initiator: number == me,
-                        kind: [LinkKind::Mesh, LinkKind::Gossip, LinkKind::Mesh, LinkKind::Payment]
+                        kind: [LinkKind::Mesh, LinkKind::Gossip, LinkKind::Post, LinkKind::Payment]
                             [usize::from(with & 3)],
                     };
                     device.handle(now_ms, entropy, up);

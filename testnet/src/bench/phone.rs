@@ -7,6 +7,7 @@ use crate::town::expect::Expectations;
 use crate::town::paths;
 use crate::town::progress::Progress;
 use crate::town::report::Report;
+use crate::village::VillageBox;
 use anyhow::{Context, Result, ensure};
 use clap::Args;
 use serde_json::{Value, json};
@@ -19,12 +20,13 @@ const ROUNDS: usize = 5;
 /// By how much a cheap phone is slower.
 const SLOWER: u32 = 6;
 /// What is to hold, at the full speed of this machine.
-const GOALS: [(&str, u64); 5] = [
+const GOALS: [(&str, u64); 6] = [
     ("core_kb", 300),
     ("page_kb", 450),
     ("start_ms", 500),
     ("accepted_ms", 1_500),
     ("paid_ms", 300),
+    ("box_ms", 300),
 ];
 /// Pictures of a camera in a second, and how many see each code.
 const PICTURES_PER_S: u64 = 30;
@@ -52,6 +54,9 @@ pub fn run() -> Result<Report> {
     let driver = Driver::start()?;
     let ravi = counter.welcome(&driver, "Ravi's Tea", false)?;
     let asha = counter.welcome(&driver, "Asha", false)?;
+    // All boxes have one port: this one has an address of its own.
+    let [.., third, fourth] = std::process::id().to_be_bytes();
+    let near = VillageBox::start(&counter, &format!("127.77.{third}.{fourth}"), &[])?;
     for (ending, rate) in [("", 1), ("_slow", SLOWER)] {
         for window in [&ravi, &asha] {
             window.command("Emulation.setCPUThrottlingRate", &json!({ "rate": rate }))?;
@@ -63,12 +68,19 @@ pub fn run() -> Result<Report> {
             Ok(())
         };
         measure("start_ms", &|| start(&asha))?;
-        measure("paid_ms", &|| paid(&asha, &ravi))?;
+        measure("paid_ms", &|| paid(&asha, &ravi, "settled"))?;
         // With the bank away: it may have paid before the code is shown otherwise.
         counter.gateway.suspend()?;
         let shown = measure("accepted_ms", &|| accepted(&asha, &ravi));
         counter.gateway.resume()?;
         shown?;
+        paid(&asha, &ravi, "settled")?;
+        [&ravi, &asha].into_iter().try_for_each(|phone| call(phone, &[&near.name]))?;
+        counter.gateway.suspend()?;
+        let heard = measure("box_ms", &|| paid(&asha, &ravi, "received"));
+        counter.gateway.resume()?;
+        heard?;
+        [&ravi, &asha].into_iter().try_for_each(|phone| call(phone, &[]))?;
     }
     let mut expectations = Expectations::default();
     for (name, goal) in GOALS {
@@ -106,11 +118,11 @@ fn number(said: &Value) -> Result<u64> {
     said.as_f64().map(|ms| ms.ceil() as u64).with_context(|| format!("the page says {said}"))
 }
 
-/// From the beginning of a start, with nothing from the network, until a sum can be typed.
+/// From the beginning of a start, with nothing from the network, until the first screen is there.
 fn start(window: &Window<'_>) -> Result<u64> {
     window.run("window.old = true; location.reload()")?;
     let script = "return new Promise((done) => {
-        const look = () => !window.old && document.querySelector('.keys') ? done(window.began ??= performance.now()) : setTimeout(look, 1);
+        const look = () => !window.old && document.querySelector('.purse') ? done(window.began ??= performance.now()) : setTimeout(look, 1);
         look();
     })";
     // Until the new page is there, the old one answers, or nobody.
@@ -121,7 +133,7 @@ fn start(window: &Window<'_>) -> Result<u64> {
         }
     }
     let ms = number(&window.run(script)?)?;
-    window.sees("until")?;
+    window.sees("You have")?;
     Ok(ms)
 }
 
@@ -131,14 +143,27 @@ fn request(payee: &Window<'_>) -> Result<String> {
     Ok(made["uri"].as_str().context("a request has a link")?.to_owned())
 }
 
-/// From the tap on Pay until the bank has paid, by way of the gateway.
-fn paid(payer: &Window<'_>, payee: &Window<'_>) -> Result<u64> {
+/// Has a phone call those boxes, and waits until it is in contact with them.
+fn call(phone: &Window<'_>, boxes: &[&str]) -> Result<()> {
+    let (count, boxes) = (boxes.len(), json!(boxes));
+    let script = format!(
+        "return import('/page/device.js').then(async ({{ ask, phone }}) => {{
+            await ask('/v1/boxes', {{ boxes: {boxes} }});
+            return (await phone()).boxes.length;
+        }})"
+    );
+    phone.until(|| Ok(phone.run(&script)? == count), "its box")
+}
+
+/// From the tap on Pay until the payer's phone knows that the payment has come so far: `settled` by the bank, or `received` by its
+/// payee, whose receipt has come back then.
+fn paid(payer: &Window<'_>, payee: &Window<'_>, state: &str) -> Result<u64> {
     let uri = json!(request(payee)?);
     number(&payer.run(&format!(
         "return import('/page/device.js').then(async ({{ ask }}) => {{
             const began = performance.now();
             const {{ id }} = await ask('/v1/payments', {{ uri: {uri} }});
-            while ((await ask(`/v1/payments/${{id}}`)).state !== 'settled') await new Promise((done) => setTimeout(done, 2));
+            while ((await ask(`/v1/payments/${{id}}`)).state !== '{state}') await new Promise((done) => setTimeout(done, 2));
             return performance.now() - began;
         }})"
     ))?)

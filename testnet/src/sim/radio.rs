@@ -1,6 +1,7 @@
 //! Who can hear whom, and what becomes of what is sent: contacts come and go as people move, a
 //! link delivers in order or dies, gossip is lost, doubled and delayed.
 
+use super::couriers::BOX;
 use super::event::Event;
 use super::movement::{Mover, Point, distance_squared};
 use super::random::Dice;
@@ -8,6 +9,7 @@ use super::ways::Way;
 use super::world::{Phase, World};
 use super::{Invariant, Violation};
 use hundi_engine::output::CloseReason;
+use hundi_engine::parcel::Receiving;
 use hundi_engine::{Acceptance, Input, LinkId, LinkKind};
 use hundi_ledger::sync::TAG_ITEM;
 use std::collections::{BTreeMap, BTreeSet};
@@ -228,7 +230,11 @@ impl World {
         link.up[usize::from(end)] = true;
         let node = link.ends[usize::from(end)];
         let (handshake_hash, gossip) = (link.handshake_hash, link.gossip);
-        let kind = if gossip { LinkKind::Gossip } else { LinkKind::Mesh };
+        let kind = match gossip {
+            _ if self.scenario.ways.village.is_some() && link.ends[1] == BOX => LinkKind::Post,
+            true => LinkKind::Gossip,
+            false => LinkKind::Mesh,
+        };
         let input = Input::LinkUp { link: LinkId(id), handshake_hash, initiator: end == 0, kind };
         self.input(node, input);
         self.scheme_on_link(node, id);
@@ -291,6 +297,11 @@ impl World {
         let Some(link) = self.air.links.get(&id) else { return };
         let node = link.ends[usize::from(end)];
         if bytes.strip_prefix(&[TAG_ITEM]).is_some_and(|item| self.is_swallowed(node, item)) {
+            return;
+        }
+        if let Some(stage) = self.stage.as_mut().filter(|_| end == 0 && Receiving::is_piece(&bytes))
+        {
+            stage.parcel = stage.receiving.take(&bytes);
             return;
         }
         self.input(node, Input::Message { link: LinkId(id), bytes });

@@ -5,6 +5,7 @@ use super::adversary::Mind;
 use super::bank::Host;
 use super::canary::Bug;
 use super::check::{Books, Truth};
+use super::couriers::BOX;
 use super::coverage::Coverage;
 use super::device::Device;
 use super::event::Event;
@@ -34,6 +35,8 @@ use std::rc::Rc;
 
 /// Milliseconds after which the last of the people has got up.
 const UP_MS: u64 = 60_000;
+/// A page keeps nothing but what is its own.
+const PAGE_SCOPE_BITS: u8 = 64;
 
 impl World {
     /// The world of a seed at its first moment.
@@ -92,6 +95,10 @@ impl World {
         let mut identity = None;
         if phone.is_some() {
             config.scope_bits = scenario.scope_bits.max(scenario.ways.scope_bits(behind));
+            if scenario.ways.village.is_some() {
+                config.is_box = node == BOX;
+                config.scope_bits = if config.is_box { 0 } else { PAGE_SCOPE_BITS };
+            }
             // Some drop all they can from memory after every call: nobody can tell.
             if node.is_multiple_of((scenario.nodes / 8).max(3)) {
                 config.resident_authors = 0;

@@ -7,6 +7,8 @@ use super::world::{Phase, World};
 use anyhow::{Result, ensure};
 use hundi_engine::ask;
 use hundi_engine::limits::PUBLISH_ITEMS_MAX;
+use hundi_engine::parcel::{Parcel, Receiving};
+use hundi_engine::wallet::PaymentState;
 use hundi_engine::{Command, Event as EngineEvent, Input};
 use hundi_ledger::codec::{List, Text};
 use hundi_ledger::id::{AuthorId, Hash};
@@ -38,6 +40,11 @@ pub(super) struct Stage {
     watched: BTreeSet<AuthorId>,
     entries: BTreeMap<Hash, Arrivals>,
     proven: BTreeMap<AuthorId, Arrivals>,
+    /// When each node said of a payment that it is settled.
+    settled: BTreeMap<Hash, Arrivals>,
+    /// The parcel that a courier was given last, and the one that comes.
+    pub(super) parcel: Option<Parcel>,
+    pub(super) receiving: Receiving,
 }
 
 impl Stage {
@@ -49,6 +56,11 @@ impl Stage {
     /// When each node held an entry.
     pub(super) fn held(&self, entry: &Hash) -> Arrivals {
         self.entries.get(entry).cloned().unwrap_or_default()
+    }
+
+    /// When a node said of a payment that it is settled.
+    pub(super) fn settled_at(&self, entry: &Hash, node: u32) -> Option<u64> {
+        self.settled.get(entry)?.get(&node).copied()
     }
 
     /// When each node held a proof against an author.
@@ -181,6 +193,9 @@ impl World {
                 if stage.watched.contains(author) =>
             {
                 stage.entries.entry(*id).or_default().entry(node).or_insert(now_ms);
+            }
+            EngineEvent::PaymentChanged { id, state: PaymentState::Settled } => {
+                stage.settled.entry(*id).or_default().entry(node).or_insert(now_ms);
             }
             EngineEvent::Proven { author } if stage.watched.contains(author) => {
                 stage.proven.entry(*author).or_default().entry(node).or_insert(now_ms);

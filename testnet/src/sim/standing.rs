@@ -2,9 +2,10 @@
 
 use super::Invariant;
 use super::people::LIMIT;
+use super::ways::Village;
 use super::world::World;
 use hundi_journal::input::Input;
-use hundi_journal::renewal::{Renewal, Standing};
+use hundi_journal::renewal::{Renewal, Standing, Stretch};
 use hundi_ledger::id::{AuthorId, PublicKey, Serial};
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::entry::Class;
@@ -16,7 +17,9 @@ impl World {
         let node = *self.truth.owners.get(&author)?;
         let behind = self.nodes.len() as u32 - 1 - node;
         let limit = Amount::new(LIMIT).ok()?;
-        let standing = Standing { limit, asks: true, ..Standing::default() };
+        let stretch = |Village { payments, days }| Stretch { payments, days };
+        let stretch = self.scenario.ways.village.map(stretch).unwrap_or_default();
+        let standing = Standing { limit, asks: true, stretch, ..Standing::default() };
         self.scenario.ways.has_standing(behind).then_some(standing)
     }
 
@@ -39,7 +42,7 @@ impl World {
 
     /// Looks at everybody who may wait for money.
     pub(super) fn renew_all(&mut self, bank: u32) {
-        if self.scenario.ways.standing == 0 {
+        if self.scenario.ways.standing == 0 && self.scenario.ways.village.is_none() {
             return;
         }
         let number = self.hosts[bank as usize].number;

@@ -45,6 +45,19 @@ pub struct Ways {
     pub standing: u32,
     /// Times in an hour that somebody pays cash in at each bank. Half of the banks then keep a file of operations.
     pub cash: u32,
+    /// With it the first phone is a box, and all others are pages with a standing limit. Only an experiment says where they are.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub village: Option<Village>,
+}
+
+/// What a bank has set for a village with a box.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Village {
+    /// How often a phone pays until the bank has answered.
+    pub payments: u8,
+    /// For how many days its limit lasts.
+    pub days: u8,
 }
 
 /// Whom a phone can reach.
@@ -74,7 +87,7 @@ impl Ways {
             return Self::default();
         }
         let away_days = if away > 0 { away_days } else { 0 };
-        Self { online, alone, away, away_days, small, steady_percent, standing: 0, cash: 0 }
+        Self { online, alone, away, away_days, small, steady_percent, ..Self::default() }
     }
 
     /// How the phone lives that has so many phones behind it.
@@ -94,7 +107,7 @@ impl Ways {
 
     /// Whether it has a standing limit: two of three, until there are enough.
     pub(super) fn has_standing(&self, behind: u32) -> bool {
-        !behind.is_multiple_of(3) && behind * 2 / 3 < self.standing
+        self.village.is_some() || !behind.is_multiple_of(3) && behind * 2 / 3 < self.standing
     }
 
     /// Whether it is switched off on the way: every second phone, until there are enough.

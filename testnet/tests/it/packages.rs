@@ -89,8 +89,10 @@ fn packages_install_upgrade_and_purge_and_books_stay() {
         assert!(manual.is_file(), "{}", manual.display());
     }
     assert_eq!(systemd_says(&root, "system/hundi-gateway.service", &[]), "");
+    assert_eq!(systemd_says(&root, "system/hundi-box.service", &[]), "");
     assert_eq!(systemd_says(&root, "user/hundi.service", &["--user"]), "");
-    assert!(fs::read_to_string(root.join("etc/passwd")).unwrap().contains("hundi-gateway"));
+    let users = fs::read_to_string(root.join("etc/passwd")).unwrap();
+    assert!(users.contains("hundi-gateway") && users.contains("hundi-box"));
     assert!(root.join("usr/share/hundi-gateway/page/hundi.wasm").is_file());
 
     // Somebody who has paid, and a bank.

@@ -200,7 +200,7 @@ fn fits(window: &Window<'_>, (width, height): (u32, u32)) {
             const {{ left, top, right, bottom }} = it.getBoundingClientRect();
             return left < 0 || top < 0 || right > {width} || bottom > {height};
         }};
-        return [...document.querySelectorAll('li, #bank, #road, .phone')].filter(is_outside).map((it) => it.outerHTML)"
+        return [...document.querySelectorAll('li, #bank, #road, #courier, .phone')].filter(is_outside).map((it) => it.outerHTML)"
     );
     assert_eq!(window.run(&script).unwrap(), json!([]));
 }
@@ -286,7 +286,7 @@ async fn a_stranger_pays_at_the_table_with_the_bank_unplugged_and_then_cheats() 
         at(None);
         window.sees("Payments settled: 1").unwrap();
 
-        // The same money in two villages.
+        // The same money in two villages. Meena brings that of the hill to the bank.
         flip("road");
         window.run("document.querySelectorAll('.copy')[1].click()").unwrap();
         phones(4);
@@ -297,6 +297,10 @@ async fn a_stranger_pays_at_the_table_with_the_bank_unplugged_and_then_cheats() 
         tap_here("Pay ₹7");
         at(meena);
         window.sees("from Saraswati").unwrap();
+        tap_here("Next customer");
+        at(None);
+        window.sees("Box: 1 to carry").unwrap();
+        keep(&window, "table-box");
         ask(ravi, &["8"]);
         scan(saraswati, "Scan Ravi's Tea");
         tap_here("Pay ₹8");
@@ -304,9 +308,11 @@ async fn a_stranger_pays_at_the_table_with_the_bank_unplugged_and_then_cheats() 
         window.sees("from Saraswati").unwrap();
         at(None);
         keep(&window, "table-cheat");
-        flip("road");
+        tap_here("Send Meena to the bank");
         window.sees("Saraswati promised the same money twice").unwrap();
         ticked(8);
+        window.sees("Box: empty").unwrap();
+        flip("road");
         keep(&window, "table-caught");
         fits(&window, small);
         drop(window);

@@ -3,6 +3,7 @@
 
 mod dead_ends;
 mod moments;
+mod village;
 
 use crate::until;
 use hundi_testnet::browser::{Driver, INSECURE, Window};

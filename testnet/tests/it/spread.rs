@@ -1,9 +1,11 @@
 //! The experiments of the benches, small: news reaches everybody, a cheat costs no more than the
 //! rule says, and a village's bench says what held.
 
+use hundi_testnet::sim::couriers;
 use hundi_testnet::sim::graph::Shape;
 use hundi_testnet::sim::partitions::{self, Pattern};
 use hundi_testnet::sim::spread::{self, Links, Setting};
+use hundi_testnet::sim::ways::Village;
 use serde_json::Value;
 use std::process::Command;
 
@@ -28,6 +30,22 @@ fn news_reaches_everybody_over_links_that_stand() {
         assert!(payment.until(50) <= payment.until(99));
         assert!(spread.busy.transmissions > spread.quiet.transmissions);
     }
+}
+
+#[test]
+fn a_village_pays_for_as_long_as_its_bank_allows_and_couriers_keep_it_going() {
+    let live = |couriers, payments, days| {
+        let village = Village { payments, days };
+        couriers::run(1, &couriers::Setting { people: 6, couriers, village, days: 5 }).unwrap()
+    };
+    let (cut_off, raised, served) = (live(0, 10, 3), live(0, 60, 7), live(2, 30, 3));
+    assert!(cut_off.settled_min.len() <= 5 * 10 && cut_off.wanted > 5 * 10, "{cut_off:?}");
+    assert!(cut_off.settled_min.iter().all(|minutes| *minutes == u64::MAX));
+    assert_eq!(raised.settled_min.len() as u64, raised.wanted);
+    // Five days are more than a limit lasts: new ones have come in the answers.
+    assert_eq!(served.settled_min.len() as u64, served.wanted);
+    let mut waits = served.settled_min.iter().zip(&served.known_min);
+    assert!(waits.all(|(settled, known)| settled < known && *known < 3 * 24 * 60), "{served:?}");
 }
 
 #[test]

@@ -109,7 +109,7 @@ function guide({ phones, bank, road, settled, cases }) {
     [!road, byId("road").lastElementChild],
     [phones.length > COPY, byId("copy")],
     [phones[RAVI].paid > story.before && phones[MEENA].paid > 0, sale(RAVI, SARASWATI, story.before) || sale(MEENA, COPY, 0)],
-    [cases?.length > 0, byId("road").lastElementChild],
+    [cases?.length > 0, byId("courier")],
   ];
   while (steps[story.done]?.[0]) story.done += 1;
   if (cases?.length > 0) story.done = steps.length;
@@ -117,6 +117,29 @@ function guide({ phones, bank, road, settled, cases }) {
   const here = steps[story.done]?.[1];
   document.querySelectorAll(".here").forEach((it) => it !== here && it.classList.remove("here"));
   if (here) here.classList.add("here");
+}
+
+/** How long the courier rides each way, and how long she waits for the bank at most; milliseconds. */
+const [RIDE, WAITS] = [2500, 20_000];
+const pause = (ms) => new Promise((done) => setTimeout(done, ms));
+/** What the table said last. */
+let last = {};
+
+/** Meena gets past the barrier: her phone takes what the box holds to the valley, and brings the bank's answers back. */
+async function sendCourier() {
+  const leg = async (errand, at, text) => {
+    document.body.dataset.errand = errand;
+    byId("courier").textContent = text;
+    await tell("/courier", at);
+    await pause(RIDE);
+  };
+  await leg("down", "road", "Meena rides…");
+  await leg("there", "valley", "Meena is at the bank");
+  for (let waited = 0; last.bank && last.carried > 0 && waited < WAITS; waited += 250) await pause(250);
+  await leg("up", "road", "Meena rides home…");
+  await tell("/courier", "home");
+  byId("courier").textContent = "Send Meena to the bank";
+  delete document.body.dataset.errand;
 }
 
 async function look() {
@@ -129,6 +152,10 @@ async function look() {
     it.ariaChecked = state[it.id];
     it.lastElementChild.textContent = it.dataset[state[it.id] ? "on" : "off"];
   }
+  last = state;
+  byId("box").textContent = state.box ? `Box: ${state.box} to carry` : "Box: empty";
+  byId("courier").disabled = state.road || "errand" in document.body.dataset;
+  byId("courier").title = state.road ? "Nobody has to ride while the road is open" : "";
   guide(state);
   if (!state.bank) return;
   const row = (it) => element("tr", {}, ...[it.name, rupees(it.balance_minor + it.reserved_minor)].map((text) => element("td", { textContent: text })));
@@ -140,6 +167,10 @@ async function look() {
 }
 
 for (const it of [byId("bank"), byId("road")]) it.onclick = () => tell(`/${it.id}`, { on: it.ariaChecked !== "true" }).then(look);
+byId("courier").onclick = ({ target }) => {
+  target.disabled = true;
+  sendCourier();
+};
 byId("copy").onclick = () => copyPhone(SARASWATI);
 await look();
 setInterval(() => document.hidden || look().catch(() => { said.textContent = "The table was cleared away."; }), 1000);

@@ -22,6 +22,8 @@ const PACKED_BYTES_MIN: usize = 1024;
 const OWN: &[(&str, &[u8])] = &[
     ("device.js", include_bytes!("../../../node/browser/page/device.js")),
     ("worker.js", include_bytes!("../../../node/browser/page/worker.js")),
+    ("call.js", include_bytes!("../../../node/browser/page/call.js")),
+    ("courier.js", include_bytes!("../../../node/browser/page/courier.js")),
     ("keeper.js", include_bytes!("../../../node/browser/page/keeper.js")),
     ("manifest.webmanifest", include_bytes!("../../../node/browser/page/manifest.webmanifest")),
 ];

@@ -23,6 +23,10 @@ use tokio::net::TcpListener;
 const PEOPLE: [&str; 3] = ["Ravi's Tea", "Saraswati", "Meena's Fruit"];
 /// As many of them are in the valley, where the bank is; the others, and every copy, are on the hill.
 const IN_VALLEY: usize = 2;
+/// Whose phone rides to the bank when it is sent.
+const COURIER: usize = 2;
+/// The device behind the people's is the hill's box. It is no phone: the page does not count it.
+const BOX: usize = PEOPLE.len();
 const FUND_MINOR: u64 = 500_000;
 const LIMIT_MINOR: u64 = 100_000;
 const VALLEY: Place = Place::At("valley");
@@ -50,6 +54,21 @@ struct Laid {
     bank: bool,
     /// Whether the two villages reach each other.
     road: bool,
+    courier: Errand,
+}
+
+/// Where the courier is.
+#[derive(Clone, Copy, Debug, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum Errand {
+    Home,
+    Road,
+    Valley,
+}
+
+/// The device of a phone.
+fn device(phone: usize) -> usize {
+    phone.saturating_add(usize::from(phone >= BOX))
 }
 
 impl Table {
@@ -88,14 +107,15 @@ impl Table {
             .route("/table.css", file("text/css", include_str!("../page/table.css")))
             .route("/table.js", file("text/javascript", include_str!("../page/table.js")))
             .route("/state", get(|laid| act(laid, Act::Look)))
-            .route("/open", post(|laid, Json(Which { phone })| act(laid, Act::Open(phone))))
-            .route("/copy", post(|laid, Json(Which { phone })| act(laid, Act::Copy(phone))))
+            .route("/open", post(|laid, Json(Which { phone })| act(laid, Act::Open(device(phone)))))
+            .route("/copy", post(|laid, Json(Which { phone })| act(laid, Act::Copy(device(phone)))))
             .route(
                 "/phone",
-                post(|laid, Json(it): Json<Phone>| act(laid, Act::Phone(it.phone, it.on))),
+                post(|laid, Json(it): Json<Phone>| act(laid, Act::Phone(device(it.phone), it.on))),
             )
             .route("/bank", post(|laid, Json(Switch { on })| act(laid, Act::Bank(on))))
             .route("/road", post(|laid, Json(Switch { on })| act(laid, Act::Road(on))))
+            .route("/courier", post(|laid, Json(at)| act(laid, Act::Courier(at))))
             .with_state(Arc::clone(&self.laid));
         axum::serve(self.listener, routes).await.context("the table's page stopped")
     }
@@ -141,6 +161,7 @@ enum Act {
     Phone(usize, bool),
     Bank(bool),
     Road(bool),
+    Courier(Errand),
 }
 
 async fn act(State(laid): State<Arc<Mutex<Laid>>>, act: Act) -> Response {
@@ -158,11 +179,12 @@ async fn act(State(laid): State<Arc<Mutex<Laid>>>, act: Act) -> Response {
 
 impl Laid {
     fn start(dir: &std::path::Path, address: SocketAddr) -> Result<Self> {
-        let names = PEOPLE.map(str::to_owned);
+        let names: Vec<String> = PEOPLE.into_iter().chain(["Box"]).map(str::to_owned).collect();
         let framed = ["--framed-by".to_owned(), format!("http://{address}")];
         let world = World::start_with(dir, Binaries::find()?, &names, &framed)?;
-        let mut laid = Self { world, accounts: Vec::new(), bank: true, road: true };
-        for device in &laid.world.devices {
+        let mut laid =
+            Self { world, accounts: Vec::new(), bank: true, road: true, courier: Errand::Home };
+        for device in &laid.world.devices[..BOX] {
             let bank = laid.world.gateway.client();
             let account: Account =
                 bank.post("/v1/accounts", &json!({ "name": device.name, "currency": "INR" }))?;
@@ -181,10 +203,13 @@ impl Laid {
 
     /// Says who reaches whom.
     fn place(&mut self) -> Result<()> {
-        let apart = |device| !self.road && device >= IN_VALLEY;
-        let everybody = 0..self.world.devices.len();
-        let everybody: Vec<(usize, Place)> =
-            everybody.map(|device| (device, if apart(device) { HILL } else { VALLEY })).collect();
+        let place = |device| match self.courier {
+            Errand::Road if device == COURIER => Place::Nowhere,
+            Errand::Valley if device == COURIER => VALLEY,
+            _ if !self.road && device >= IN_VALLEY => HILL,
+            _ => VALLEY,
+        };
+        let everybody: Vec<_> = (0..self.world.devices.len()).map(|it| (it, place(it))).collect();
         if self.bank {
             return self.world.place(&everybody, Some(VALLEY));
         }
@@ -214,6 +239,7 @@ impl Laid {
             Act::Bank(true) => self.world.turn_on_gateway()?,
             Act::Bank(false) => self.world.gateway.process().stop()?,
             Act::Road(on) => self.road = *on,
+            Act::Courier(at) => self.courier = *at,
         }
         if let Act::Bank(on) = act {
             self.bank = *on;
@@ -223,7 +249,8 @@ impl Laid {
     }
 
     fn look(&self) -> Result<Value> {
-        let phones = (0..).zip(&self.world.devices).map(|(number, device)| {
+        let phones = (0..).zip(&self.world.devices).filter(|(number, _)| *number != BOX);
+        let phones = phones.map(|(number, device)| {
             let on = device.client().is_ok();
             let history = device.client().ok().and_then(|it| it.get::<History>("/v1/history").ok());
             let paid =
@@ -232,6 +259,8 @@ impl Laid {
         });
         let phones: Vec<Value> = phones.collect();
         let mut said = json!({ "phones": phones, "bank": self.bank, "road": self.road });
+        said["box"] = self.world.devices[BOX].status()?.entries.into();
+        said["carried"] = self.world.devices[COURIER].status().map(|it| it.entries).ok().into();
         if self.bank {
             let accounts = self.accounts.iter().map(|(account, name)| {
                 let held = self.world.gateway.account(account)?;

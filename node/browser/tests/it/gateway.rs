@@ -2,7 +2,7 @@
 
 use crate::phone::Page;
 use hundi_api::people::{Bank as Shown, Join};
-use hundi_browser::call::What;
+use hundi_browser::call::{BANK, What};
 use hundi_engine::ask;
 use hundi_engine::{Command, Config, Engine, Input, LinkId, LinkKind, Output, Payload, Write};
 use hundi_ledger::codec::Text;
@@ -94,7 +94,7 @@ impl Gateway {
         self.links += 1;
         let link = LinkId(self.links);
         let mut end = End::respond(tag.as_bytes(), [self.links as u8; 32]);
-        page.say(What::Connected, &[]);
+        page.say(What::Connected(BANK.into()), &[]);
         while !page.frames.is_empty() {
             for frame in std::mem::take(&mut page.frames) {
                 let taken = end.take(&frame);
@@ -112,11 +112,11 @@ impl Gateway {
                 let said = input.map(|input| self.handle(input, Some(link))).unwrap_or_default();
                 back.extend(said.iter().filter_map(|message| end.message(message)));
                 for frame in back {
-                    page.say(What::Frame, &frame);
+                    page.say(What::Frame(BANK.into()), &frame);
                 }
             }
         }
-        page.say(What::Disconnected, &[]);
+        page.say(What::Disconnected(BANK.into()), &[]);
         self.handle(Input::LinkDown { link }, None);
     }
 

@@ -62,7 +62,7 @@ impl Page {
             }
         }
         self.frames.extend(frames.into_iter().map(<[u8]>::to_vec));
-        self.closes |= reply.close;
+        self.closes |= !reply.close.is_empty();
         reply
     }
 

@@ -60,7 +60,9 @@ impl Engine {
                 if let Some(offer) = self.offer(step, &id) {
                     self.links.say_to_all(step, &offer);
                 }
+                self.post_at_boxes(step, &id);
             }
+            Errand::Answered(id) => self.tell_boxes_of(step, &id),
             Errand::Reply { link, reply } => self.links.say(step, link, &Message::Reply(reply)),
             Errand::AnswerSoon(link) => self.links.answer_soon(step.now_ms, link),
         }

@@ -32,7 +32,8 @@ impl Engine {
             step.send(id, Payload::Message(Message::Prove(prove).encode()));
         }
         self.start_session(step, id);
-        let Some(wallet) = &self.wallet else { return };
+        // A box hears of them when it has proved its key.
+        let Some(wallet) = self.wallet.as_ref().filter(|_| !self.links.is_box(id)) else { return };
         for offer in wallet.unanswered_offers(self.relay.replica(), step) {
             step.send(id, Payload::Message(offer));
         }
@@ -63,11 +64,15 @@ impl Engine {
             {
                 self.take_from(step, id, &item);
             }
-            Some(Heard::Offer(offer)) => self.take_offer(step, id, offer),
+            Some(Heard::Offer(offer)) => self.hear_offer(step, id, offer),
+            Some(Heard::Posted(posted)) => self.hear_page(step, id, posted),
             Some(Heard::NotNow { entry, reason }) => {
                 self.with_wallet(step, |wallet, step, replica| {
                     wallet.not_now_arrived(step, replica, &entry, reason);
                 });
+                if let Some(payee) = self.page_at(id) {
+                    self.with_post(step, |post, round| post.not_now(round, payee, entry, reason));
+                }
             }
             None | Some(Heard::PassedOver { .. }) => {}
         }
@@ -94,7 +99,7 @@ impl Engine {
 
     /// The wallet hears what the peer carries, pushes what no session does, and may ask for its next grant.
     fn session_done(&mut self, step: &mut Step<'_>, id: LinkId, in_sync: bool) {
-        let replica = self.relay.replica();
+        let (replica, was_met) = (self.relay.replica(), self.links.is_met(id));
         let compared = self.links.session_done(step, replica, id, in_sync);
         let peer = self.links.proven_peer(replica, id);
         if let (Some(compared), Some(peer)) = (compared, peer) {
@@ -104,6 +109,9 @@ impl Engine {
         }
         let own = self.wallet.iter().flat_map(Wallet::own_keys).collect();
         self.links.push(step, self.relay.replica(), id, &own);
+        if !was_met {
+            self.village_meets(step, id);
+        }
         let is_gateway = self.links.is_gateway(id);
         self.with_wallet(step, |wallet, step, replica| wallet.renew(step, replica, is_gateway));
     }
@@ -113,17 +121,23 @@ impl Engine {
         self.links.judge(step, id, published);
     }
 
-    fn take_offer(&mut self, step: &mut Step<'_>, id: LinkId, offer: Offer) {
+    pub(super) fn take_offer(
+        &mut self,
+        step: &mut Step<'_>,
+        id: LinkId,
+        offer: &Offer,
+    ) -> Published {
         for record in offer.records.iter() {
             self.take_from(step, id, record);
         }
         let published = match Item::decode(&self.network(), &offer.entry) {
             Ok(entry @ Item::Entry(_)) => {
-                let how = Offered { offered: true, previous: offer.previous };
+                let how = Offered { offered: true, previous: offer.previous.clone() };
                 self.take_item(step, entry, how, Source::Link(id))
             }
             _ => Published::Invalid,
         };
         self.links.judge(step, id, published);
+        published
     }
 }

@@ -2,6 +2,7 @@
 
 use super::Engine;
 use crate::links::Peer;
+use crate::post::Post;
 use crate::step::View;
 use crate::wallet::{Balance, PaymentView, Wallet, name};
 use alloc::collections::BTreeSet;
@@ -111,6 +112,16 @@ impl Engine {
         let told = banks.iter().filter(|bank| self.replica().bulletin(bank.number).is_some());
         keys.extend(told.map(|bank| Key::Bulletin(bank.number)));
         keys
+    }
+
+    /// Whether it is a village's box: then pages link with it by [`crate::LinkKind::Post`].
+    pub fn is_box(&self) -> bool {
+        self.post.is_some()
+    }
+
+    /// Payments that wait at this box for their payees.
+    pub fn letters_waiting(&self) -> usize {
+        self.post.as_ref().map_or(0, Post::waiting)
     }
 
     /// The peers, by link.

@@ -202,5 +202,6 @@ impl Engine {
     pub(super) fn forward(&mut self, step: &mut Step<'_>, key: Key, source: Source) {
         let is_own = self.is_own(&key);
         self.links.forward(step, self.relay.replica(), key, is_own, source);
+        self.with_post(step, |post, round| post.forward(round, key, source));
     }
 }

@@ -33,6 +33,8 @@ pub(crate) struct Link {
     pub(super) misbehaviour: Misbehaviour,
     pub(super) stranger_items: StrangerItems,
     pub(super) telling: Telling,
+    /// When a parcel went on it last.
+    pub(super) parcel_ms: Option<u64>,
 }
 
 impl Link {
@@ -61,6 +63,7 @@ impl Link {
             misbehaviour: Misbehaviour::new(now_ms),
             stranger_items: StrangerItems::new(now_ms),
             telling: Telling::default(),
+            parcel_ms: None,
         }
     }
 

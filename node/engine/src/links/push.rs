@@ -28,7 +28,9 @@ impl Links {
             return;
         }
         let others = self.links.iter().filter(|(id, _)| source.link() != Some(**id));
-        let targets = others.filter(|(_, link)| link.kind == LinkKind::Mesh).map(|(id, _)| *id);
+        // What the pages at a box get, its post office says.
+        let targets = others.filter(|(_, link)| link.kind == LinkKind::Mesh || link.is_box());
+        let targets = targets.map(|(id, _)| *id);
         for link in targets.collect::<Vec<LinkId>>() {
             self.send_item(step, replica, link, key, is_own);
         }

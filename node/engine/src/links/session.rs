@@ -52,7 +52,7 @@ impl Links {
         link.offered.retain(|key| replica.is_cached(key));
         // Equal cores say nothing about the cache: what this link has not been offered is a
         // reason to talk all the same.
-        let force = force || link.offered.len() < replica.cached_len();
+        let force = force || !link.is_page() && link.offered.len() < replica.cached_len();
         let force = force || link.telling.is_unanswered();
         let config = SyncConfig {
             own: self.own.into_iter().collect(),
@@ -70,7 +70,11 @@ impl Links {
             ..SyncConfig::default()
         };
         let hash = &link.handshake_hash;
-        let (session, outs) = Session::open(link.initiator, hash, replica, step, config);
+        let (mut session, outs) = Session::open(link.initiator, hash, replica, step, config);
+        if link.is_page() {
+            // It has the whole village's receipts.
+            session.offer_no_cache();
+        }
         link.session = Some(session);
         link.busy = false;
         outs

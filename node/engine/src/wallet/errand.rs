@@ -20,6 +20,8 @@ pub(crate) enum Errand {
     Offer(Hash),
     /// Answer an offer, if the link is still up.
     Reply { link: LinkId, reply: Reply },
+    /// Tell boxes that a payment has its verdict.
+    Answered(Hash),
     /// Let a peer hear soon that what it told has arrived.
     AnswerSoon(LinkId),
 }

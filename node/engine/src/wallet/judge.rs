@@ -266,6 +266,7 @@ impl Wallet {
         let source = link.map_or(Source::Local, Source::Link);
         let (key, item) = (Key::receipt(me, receipt.id()), VerifiedItem::Receipt(receipt));
         self.errands.push(Errand::Carry { key, item, bytes, source });
+        self.errands.push(Errand::Answered(id));
         let entry = Key::entry(payer, id);
         if !is_core(replica, step, &entry) {
             self.errands.push(Errand::Forward(entry));

@@ -3,10 +3,10 @@
 use super::Wallet;
 use crate::limits::OFFERS_PER_LINK_MAX;
 use crate::message::{Message, Reply};
-use alloc::collections::BTreeSet;
+use crate::offer;
 use alloc::vec::Vec;
 use hundi_ledger::codec::List;
-use hundi_ledger::id::{Hash, Serial};
+use hundi_ledger::id::Hash;
 use hundi_ledger::offer::Offer;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::{Key, Replica, Shelf};
@@ -31,38 +31,17 @@ impl Wallet {
 
     /// An offer of an own payment, with all that its payee needs to judge it; none once it is
     /// answered.
-    fn draft_offer(&self, replica: &Replica, shelf: &dyn Shelf, id: &Hash) -> Option<Offer> {
+    pub(super) fn draft_offer(
+        &self,
+        replica: &Replica,
+        shelf: &dyn Shelf,
+        id: &Hash,
+    ) -> Option<Offer> {
         let record = self.records.get(id).filter(|record| record.is_unanswered())?;
-        let me = record.author();
-        let entry = shelf.item(&Key::entry(me, *id))?;
-        let author = replica.author(&me, shelf)?;
-        let trust = replica.trust();
-        let mut certificates = BTreeSet::new();
-        let mut records: Vec<Item> = Vec::new();
-        let grants = [Serial::ENROLMENT, record.signed.header.serial];
-        for grant in author.grants().filter(|grant| grants.contains(&grant.serial)) {
-            certificates.insert(grant.certificate);
-            records.push(Item::Grant((**grant).clone()));
-        }
-        if let Some(checkpoint) = author.checkpoint_in_effect(trust) {
-            certificates.insert(checkpoint.certificate);
-            records.push(Item::Checkpoint((**checkpoint).clone()));
-        }
-        if let Some(bulletin) = replica.bulletin(me.bank) {
-            certificates.insert(bulletin.certificate);
-            records.push(Item::Bulletin((**bulletin).clone()));
-        }
-        let named = trust.of(me.bank).filter(|held| certificates.contains(&held.number));
-        let mut items: Vec<Item> = named.map(|held| Item::Certificate((**held).clone())).collect();
-        items.extend(records);
-        let records = items.iter().map(|item| List::new(item.encode()).ok());
+        let entry = shelf.item(&Key::entry(record.author(), *id))?;
         let before = record.sequence().checked_sub(1).and_then(|before| self.own.get(&before));
-        let previous = before.and_then(|id| self.records.get(id));
-        Some(Offer {
-            records: List::new(records.collect::<Option<Vec<_>>>()?).ok()?,
-            previous: previous.map(|record| record.signed.clone()),
-            entry: List::new(entry).ok()?,
-        })
+        let previous = before.and_then(|id| self.records.get(id)).map(|it| it.signed.clone());
+        offer::compose(replica, shelf, &record.signed.header, previous, entry)
     }
 
     /// What the other party of a payment needs, as messages: what it needs least often last.

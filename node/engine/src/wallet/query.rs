@@ -1,5 +1,6 @@
 //! What a wallet shows: balance and history. Plain questions, no effects.
 
+use super::held::checkpoint;
 use super::record::Record;
 use super::{PaymentState, Purpose, Wallet, parts};
 use alloc::string::String;
@@ -96,6 +97,8 @@ pub struct GrantView {
     /// What one payment may promise now, with the unsettled entries that stand before it; 0 when
     /// nothing can be promised now.
     pub cap: Amount,
+    /// How many more entries may be signed under it before the bank has decided any.
+    pub payments_left: u32,
     /// Payees refuse after it, Unix seconds.
     pub expiry: u32,
     /// The bank honours until, Unix seconds.
@@ -197,7 +200,11 @@ impl Wallet {
             Err(_) => Amount::ZERO,
         };
         let Grant { serial, limit, expiry, claim_until, .. } = *grant;
-        GrantView { serial, limit, left, cap, expiry, claim_until }
+        let next = self.log.next_sequence().unwrap_or(u32::MAX);
+        let decided = checkpoint(replica, shelf, &self.keys.author);
+        let unsettled = decided.map_or(next, |held| held.unsettled_before(next));
+        let payments_left = u32::from(grant.unsettled_max).saturating_sub(unsettled);
+        GrantView { serial, limit, left, cap, payments_left, expiry, claim_until }
     }
 
     /// Every entry of the wallet, newest first.

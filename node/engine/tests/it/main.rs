@@ -19,4 +19,5 @@ mod payments;
 mod refunds;
 mod renewal;
 mod scopes;
+mod village;
 mod world;

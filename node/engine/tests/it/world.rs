@@ -5,6 +5,7 @@ use crate::device::{Device, Leaves, Store};
 use hundi_engine::ask;
 use hundi_engine::limits::RESIDENT_AUTHORS_MAX;
 use hundi_engine::output::{PayError, RefundError, RequestError};
+use hundi_engine::parcel::{Parcel, Receiving};
 use hundi_engine::wallet::{Balance, PaymentView};
 use hundi_engine::{Answer, Command, Config, Event, Input, LinkId, LinkKind};
 use hundi_ledger::codec::{List, Text};
@@ -18,16 +19,21 @@ use hundi_ledger::replica::Key;
 use hundi_ledger::request::PaymentRequest;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+/// The last tag of a message that every release knows.
+const TAG_KNOWN_LAST: u8 = 18;
+
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Over {
     Link,
     Gossip,
     Payment,
+    Post,
 }
 
 struct Wire {
     ends: [usize; 2],
     gossip: bool,
+    is_post: bool,
 }
 
 enum InFlight {
@@ -45,6 +51,11 @@ pub struct World {
     handles: BTreeMap<(usize, u64), Vec<u8>>,
     next: u64,
     pub delivered: u64,
+    /// Bytes of the frames that were delivered.
+    pub bytes: usize,
+    /// The last parcel that a page was given, and the one that comes.
+    pub parcel: Option<Parcel>,
+    receiving: Receiving,
     /// The number of the last checkpoint that [`World::decide`] has signed.
     checkpoints: u32,
 }
@@ -61,6 +72,9 @@ impl World {
             handles: BTreeMap::new(),
             next: 1,
             delivered: 0,
+            bytes: 0,
+            parcel: None,
+            receiving: Receiving::default(),
             checkpoints: 0,
         }
     }
@@ -168,6 +182,10 @@ impl World {
             match leaves {
                 Leaves::Frame { link, bytes } => {
                     let Some(wire) = self.wires.get(&link.0) else { continue };
+                    assert!(
+                        wire.is_post || bytes[0] <= TAG_KNOWN_LAST,
+                        "an earlier release hears of it"
+                    );
                     let to = if wire.ends[0] == from { wire.ends[1] } else { wire.ends[0] };
                     self.in_flight.push_back(InFlight::Frame { to, link, bytes });
                 }
@@ -193,13 +211,14 @@ impl World {
     pub fn connect(&mut self, a: usize, b: usize, over: Over) -> LinkId {
         let number = self.number();
         let (link, gossip) = (LinkId(number), over == Over::Gossip);
-        self.wires.insert(number, Wire { ends: [a, b], gossip });
+        self.wires.insert(number, Wire { ends: [a, b], gossip, is_post: over == Over::Post });
         let handshake_hash = *blake3::hash(&number.to_le_bytes()).as_bytes();
         for (device, initiator) in [(a, true), (b, false)] {
             let kind = match over {
                 Over::Link => LinkKind::Mesh,
                 Over::Gossip => LinkKind::Gossip,
                 Over::Payment => LinkKind::Payment,
+                Over::Post => LinkKind::Post,
             };
             self.input(device, Input::LinkUp { link, handshake_hash, initiator, kind });
         }
@@ -238,7 +257,11 @@ impl World {
         let Some(flies) = self.in_flight.pop_front() else { return false };
         self.delivered += 1;
         match flies {
+            InFlight::Frame { bytes, .. } if Receiving::is_piece(&bytes) => {
+                self.parcel = self.receiving.take(&bytes);
+            }
             InFlight::Frame { to, link, bytes } => {
+                self.bytes += bytes.len();
                 self.input(to, Input::Message { link, bytes });
             }
             InFlight::Gossip { to, bytes } => {

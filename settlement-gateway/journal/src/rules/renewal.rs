@@ -9,11 +9,13 @@ use crate::input::GrantTerms;
 use crate::state::{Author, GrantState};
 use crate::work::Work;
 use borsh::{BorshDeserialize, BorshSerialize};
+use core::ops::RangeInclusive;
 use hundi_ledger::codec::Text;
 use hundi_ledger::id::{PublicKey, Serial};
-use hundi_ledger::limits::{HALF_SECONDS, NAME_BYTES_MAX};
+use hundi_ledger::limits::{LONG_HALF_DAYS, NAME_BYTES_MAX};
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::entry::{Class, Kind};
+use hundi_ledger::record::grant::Grant;
 use hundi_ledger::record::proof::Claim;
 
 /// Grants that a device has in force: one to pay from, and one to go on under.
@@ -41,6 +43,31 @@ pub struct Standing {
     pub since: u32,
     /// Whether its grants say what the account is called: whoever it pays, and whoever pays it, reads that.
     pub is_named: bool,
+    /// How long its grants last. That is set for its account, and not stored here.
+    #[borsh(skip)]
+    pub stretch: Stretch,
+}
+
+/// How long a device goes on paying without a word from its bank.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Stretch {
+    /// Entries that may be open at once.
+    pub payments: u8,
+    /// Days for which payees accept a grant.
+    pub days: u8,
+}
+
+impl Stretch {
+    /// What a bank may set. Relays carry some more, so there is room for the request that renews a limit.
+    pub const PAYMENTS: RangeInclusive<u8> = 10..=60;
+    /// The same. With more days a device would have more grants in their life than a checkpoint states.
+    pub const DAYS: RangeInclusive<u8> = 3..=*LONG_HALF_DAYS.end();
+}
+
+impl Default for Stretch {
+    fn default() -> Self {
+        Self { payments: *Self::PAYMENTS.start(), days: *Self::DAYS.start() }
+    }
 }
 
 impl Standing {
@@ -223,7 +250,8 @@ impl Work<'_> {
             let limit = author.map(|it| self.bank.next_half(it, standing.in_force(), now));
             let Some(limit) = limit.filter(|limit| !limit.is_zero()) else { return };
             let terms = GrantTerms {
-                expiry_seconds: HALF_SECONDS,
+                expiry_seconds: Grant::half_seconds(standing.stretch.days),
+                unsettled_max: standing.stretch.payments,
                 display_name: name.cloned(),
                 ..GrantTerms::prefunded(limit)
             };

@@ -1,0 +1,125 @@
+//! Both ends of a link between a page and its village's box: the page posts its payments and says which it has taken, and the box
+//! hands that to its post office.
+
+use super::Engine;
+use crate::input::LinkId;
+use crate::links::Posted;
+use crate::message::Message;
+use crate::output::Published;
+use crate::post::{Post, Round};
+use crate::step::Step;
+use hundi_ledger::id::{AuthorId, Hash};
+use hundi_ledger::offer::Offer;
+use hundi_ledger::record::entry::Kind;
+use hundi_ledger::record::item::Item;
+
+impl Engine {
+    /// Lets the post office do something, if this node is a box.
+    pub(super) fn with_post(
+        &mut self,
+        step: &mut Step<'_>,
+        act: impl FnOnce(&mut Post, &mut Round<'_, '_>),
+    ) {
+        if let Some(post) = &mut self.post {
+            act(post, &mut Round { step, replica: self.relay.replica(), links: &mut self.links });
+        }
+    }
+
+    /// The first session between a page and a box has ended: each gives the other what has waited for that.
+    pub(super) fn village_meets(&mut self, step: &mut Step<'_>, link: LinkId) {
+        if self.links.boxes().contains(&link)
+            && let Some(wallet) = &self.wallet
+        {
+            for message in wallet.for_a_box(self.relay.replica(), step) {
+                self.links.say(step, link, &message);
+            }
+        }
+        if let Some(villager) = self.page_at(link) {
+            self.with_post(step, |post, round| post.met(round, link, villager));
+        }
+    }
+
+    /// Whose page is on a link, if a bank vouches for it.
+    pub(super) fn page_at(&self, link: LinkId) -> Option<AuthorId> {
+        self.links.proven_peer(self.relay.replica(), link).filter(|_| self.links.is_page(link))
+    }
+
+    /// What only a page says to a box.
+    pub(super) fn hear_page(&mut self, step: &mut Step<'_>, link: LinkId, posted: Posted) {
+        match (posted, self.page_at(link)) {
+            (Posted::Payment { payee, offer }, _) => {
+                self.take_offer(step, link, &offer);
+                if Some(payee) != self.own_author() {
+                    self.keep_letter(step, link, Some(payee), offer);
+                }
+            }
+            (Posted::Answered(said), Some(payee)) => {
+                self.with_post(step, |post, round| post.answered(round, payee, said));
+            }
+            (Posted::Answered(_), None) => {}
+            (Posted::Courier, _) => {
+                let round =
+                    &mut Round { step, replica: self.relay.replica(), links: &mut self.links };
+                self.post
+                    .iter()
+                    .for_each(|post| post.give_parcel(round, link, self.wallet.as_ref()));
+            }
+        }
+    }
+
+    /// An offer has come that names no payee. A box has it for whomever it pays; a page stores nothing of other people's.
+    pub(super) fn hear_offer(&mut self, step: &mut Step<'_>, link: LinkId, offer: Offer) {
+        if self.links.is_box(link) {
+            if let Some(id) = self.wallet.as_mut().and_then(|wallet| wallet.is_payee_of(&offer)) {
+                self.take_offer(step, link, &offer);
+                self.tell_boxes_of(step, &id);
+            }
+        } else if matches!(self.take_offer(step, link, &offer), Published::Taken | Published::Known)
+            && self.post.is_some()
+            && !self.is_paid_by(step, &offer.entry)
+        {
+            self.keep_letter(step, link, None, offer);
+        }
+    }
+
+    /// Only its payer says whom a payment is for. Of others a box takes what no bank has decided.
+    fn keep_letter(
+        &mut self,
+        step: &mut Step<'_>,
+        link: LinkId,
+        payee: Option<AuthorId>,
+        offer: Offer,
+    ) {
+        let Ok(Item::Entry(entry)) = Item::decode(&self.network(), &offer.entry) else { return };
+        let may = match payee {
+            Some(_) => self.page_at(link) == Some(entry.header().author),
+            None => self.relay.holds(&entry, step),
+        };
+        if may
+            && matches!(entry.header().kind, Kind::PAYMENT | Kind::REFUND)
+            && let Ok(entry) = entry.verify_with(self.relay.verifier())
+        {
+            self.with_post(step, |post, round| {
+                post.posted(round, link, payee, &entry, offer.previous)
+            });
+        }
+    }
+
+    /// Posts a payment of this device at every box around.
+    pub(super) fn post_at_boxes(&mut self, step: &mut Step<'_>, id: &Hash) {
+        for link in self.links.boxes() {
+            let post = self.wallet.as_ref().and_then(|it| it.post(self.relay.replica(), step, id));
+            post.iter().for_each(|post| self.links.say(step, link, post));
+        }
+    }
+
+    /// Tells them that this device has taken a payment, if it has.
+    pub(super) fn tell_boxes_of(&mut self, step: &mut Step<'_>, id: &Hash) {
+        let Some(said) = self.wallet.as_ref().and_then(|wallet| wallet.answered(id)) else {
+            return;
+        };
+        for link in self.links.boxes() {
+            self.links.say(step, link, &Message::Answered(said));
+        }
+    }
+}

@@ -1,0 +1,112 @@
+//! What couriers carry: a parcel of items from a village's box to a bank, and the bank's answers back. A courier's own engine sees
+//! neither. Its driver says [`leave`] on the link with the box, and takes the parcel off that link with [`Receiving`].
+
+use crate::engine::Engine;
+use crate::limits::PARCEL_BYTES_MAX;
+use crate::message::{Message, TAG_PARCEL_END, TAG_PARCEL_ITEM};
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::vec::Vec;
+use hundi_ledger::codec::List;
+use hundi_ledger::id::{AuthorId, Hash, Serial};
+use hundi_ledger::record::item::Item;
+use hundi_ledger::replica::{Key, Shelf};
+use hundi_ledger::trust::Trust;
+
+/// What a box gives a courier.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Parcel {
+    /// Encoded items.
+    pub items: Vec<Vec<u8>>,
+    /// How many payments the box says they are.
+    pub payments: u32,
+}
+
+pub(crate) fn messages(parcel: Parcel) -> impl Iterator<Item = Message> {
+    let items = parcel.items.into_iter().filter_map(|item| List::new(item).ok());
+    items.map(Message::ParcelItem).chain([Message::ParcelEnd { payments: parcel.payments }])
+}
+
+/// The messages that leave answers at a box and ask for its parcel. When that comes, the box has stored them.
+pub fn leave(answers: Vec<Vec<u8>>) -> impl Iterator<Item = Vec<u8>> {
+    messages(Parcel { items: answers, payments: 0 }).map(|message| message.encode())
+}
+
+/// A parcel while it comes.
+#[derive(Debug, Default)]
+pub struct Receiving {
+    items: Vec<Vec<u8>>,
+    bytes: usize,
+}
+
+impl Receiving {
+    /// Whether a message of a box is a piece of a parcel, and not for the engine.
+    pub fn is_piece(message: &[u8]) -> bool {
+        matches!(message.first(), Some(&(TAG_PARCEL_ITEM | TAG_PARCEL_END)))
+    }
+
+    /// Takes a piece; the last one gives the parcel. What is more than a parcel is left out.
+    pub fn take(&mut self, message: &[u8]) -> Option<Parcel> {
+        match Message::decode(message).ok()? {
+            Message::ParcelItem(item) if !item.is_empty() => {
+                self.bytes = self.bytes.saturating_add(item.len());
+                self.items.extend((self.bytes <= PARCEL_BYTES_MAX).then(|| item.to_vec()));
+                None
+            }
+            Message::ParcelEnd { payments } => {
+                Some(Parcel { items: core::mem::take(self).items, payments })
+            }
+            _ => None,
+        }
+    }
+}
+
+/// Whom a parcel is about, and with which entries. Grants have names, so nobody counts of whom it has nothing that is signed.
+#[derive(Clone, Debug, Default)]
+pub struct About(BTreeMap<AuthorId, BTreeSet<Hash>>);
+
+impl About {
+    /// Reads a parcel. It verifies one signature for each author, unless that one fails.
+    pub fn read(trust: &Trust, items: &[Vec<u8>]) -> Self {
+        let mut about: BTreeMap<AuthorId, BTreeSet<Hash>> = BTreeMap::new();
+        for item in items.iter().filter_map(|it| Item::decode(&trust.network().id(), it).ok()) {
+            let key = Key::of(&item);
+            let Some(author) = key.author() else { continue };
+            if about.contains_key(&author) || trust.verify(item).is_ok() {
+                let entries = about.entry(author).or_default();
+                if let Key::Entry(_, id) = key {
+                    entries.insert(id);
+                }
+            }
+        }
+        Self(about)
+    }
+}
+
+impl Engine {
+    /// Whether banks have decided all entries of a parcel. `shelf` as in [`Engine::handle`].
+    pub fn has_answers(&self, about: &About, shelf: &dyn Shelf) -> bool {
+        about.0.iter().all(|(id, entries)| {
+            let author = self.author(id, shelf);
+            author.is_none_or(|author| author.entries().all(|it| !entries.contains(&it.id)))
+        })
+    }
+
+    /// What a courier brings back: the newest that banks have signed of themselves, and of everybody whom the parcel is about.
+    pub fn answers(&self, about: &About, shelf: &dyn Shelf) -> Vec<Vec<u8>> {
+        let (replica, view) = (self.replica(), self.view(shelf));
+        let trust = replica.trust();
+        let mut keys: Vec<Key> =
+            trust.certificates().map(|held| Key::Certificate(held.bank, held.number)).collect();
+        for id in about.0.keys() {
+            let Some(author) = self.author(id, shelf) else { continue };
+            let now = replica.bank_time(id.bank);
+            let grants =
+                author.grants().filter(|it| it.serial == Serial::ENROLMENT || now <= it.expiry);
+            keys.extend(grants.map(|grant| Key::Grant(*id, grant.serial)));
+            keys.extend([Key::Checkpoint(*id), Key::Freeze(*id), Key::Proof(*id)]);
+        }
+        // The time comes last, so that nothing lapses before its outcome.
+        keys.extend(trust.network().definition().banks.iter().map(|it| Key::Bulletin(it.number)));
+        keys.iter().filter_map(|key| view.item(key)).collect()
+    }
+}

@@ -1,0 +1,238 @@
+//! A village's box is its post office. A phone's page keeps nothing of other people's, so it cannot find its payments among
+//! them: the payer says whom a payment is for, and the box keeps that letter until the payee has answered and the bank has decided.
+//! A page hears only what concerns it.
+
+mod letters;
+mod pack;
+mod villagers;
+
+use crate::error::LoadError;
+use crate::input::{LinkId, Source};
+use crate::limits::{LETTER_KEPT_S, LETTER_TO_WHOMEVER_KEPT_S};
+use crate::links::Links;
+use crate::message::{Answered, Message, Reply};
+use crate::offer;
+use crate::output::Payload;
+use crate::step::Step;
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+use borsh::{BorshDeserialize, BorshSerialize};
+use hundi_ledger::codec::{self, List};
+use hundi_ledger::id::{AuthorId, Hash, Serial};
+use hundi_ledger::record::Verified;
+use hundi_ledger::record::checkpoint::Outcome;
+use hundi_ledger::record::entry::{Entry, SignedHeader};
+use hundi_ledger::record::item::Item;
+use hundi_ledger::replica::{Key, Replica, Shelf};
+use hundi_ledger::verdict::payee::NotNow;
+use letters::{Address, Letter, Letters, Payment};
+use villagers::Villagers;
+
+/// What the post office works with in one call.
+pub(crate) struct Round<'a, 's> {
+    pub(crate) step: &'a mut Step<'s>,
+    pub(crate) replica: &'a Replica,
+    pub(crate) links: &'a mut Links,
+}
+
+pub(crate) struct Post {
+    letters: Letters,
+    villagers: Villagers,
+}
+
+/// Takes the rows with that prefix out of the stored state.
+fn take_rows<K: Ord, V>(
+    state: &mut Vec<(Vec<u8>, Vec<u8>)>,
+    prefix: &[u8],
+) -> Result<BTreeMap<K, V>, LoadError>
+where
+    (K, V): BorshSerialize + BorshDeserialize,
+{
+    let stored = state.extract_if(.., |(key, _)| key.starts_with(prefix));
+    stored
+        .map(|(key, row)| codec::decode(&row, row.len()).map_err(|_| LoadError::State(key)))
+        .collect()
+}
+
+impl Post {
+    /// Takes what a box has kept out of the stored state.
+    pub(crate) fn take(state: &mut Vec<(Vec<u8>, Vec<u8>)>) -> Result<Self, LoadError> {
+        Ok(Self { letters: Letters::take(state)?, villagers: Villagers::take(state)? })
+    }
+
+    /// Payments whose payees have not come for them.
+    pub(crate) fn waiting(&self) -> usize {
+        self.letters.iter().filter(|(_, letter)| letter.payment.is_some()).count()
+    }
+
+    /// A payment has come on a link: from its payer's page for that payee, or from another node for whomever it pays.
+    pub(crate) fn posted(
+        &mut self,
+        round: &mut Round<'_, '_>,
+        from: LinkId,
+        payee: Option<AuthorId>,
+        entry: &Verified<Entry>,
+        previous: Option<SignedHeader>,
+    ) {
+        let address = Address { payer: entry.header().author, entry: entry.id(), payee };
+        // Boxes pass payments on to each other: each does so once.
+        if payee.is_none() && self.letters.of(&address.payer).any(|(it, _)| it.entry == entry.id())
+        {
+            return;
+        }
+        if let Some(answered) = self.letters.get(&address).filter(|it| it.payment.is_none()) {
+            return answered.receipt.iter().for_each(|receipt| round.reply(from, receipt));
+        }
+        let payment = Payment { entry: Item::Entry((**entry).clone()).encode(), previous };
+        let Some(offer) = round.offer(&payment) else { return };
+        let letter = Letter { since: round.now(), payment: Some(payment), ..Letter::default() };
+        self.letters.put(round, address, letter);
+        let pages = round.pages_of(|author| payee.is_none_or(|payee| payee == author));
+        pages.iter().for_each(|page| round.links.say(round.step, *page, &offer));
+        // The payee may be a device of its own, or at another box.
+        if payee.is_none() || pages.is_empty() {
+            round.links.pass_on(round.step, round.replica, from, &offer);
+        }
+    }
+
+    /// A page has ended its first session on a link: it gets what waits for it.
+    pub(crate) fn met(&mut self, round: &mut Round<'_, '_>, link: LinkId, villager: AuthorId) {
+        let now = round.now();
+        self.villagers.note(round.step, villager, now);
+        let own = self.letters.iter().filter(|(it, _)| it.payee.is_none_or(|it| it == villager));
+        for payment in own.filter_map(|(_, letter)| letter.payment.as_ref()) {
+            if let Some(offer) = round.offer(payment) {
+                round.links.say(round.step, link, &offer);
+            }
+        }
+    }
+
+    /// A payee has taken a payment, from the box or by code. Its receipt goes to the payer, and with couriers to the bank.
+    pub(crate) fn answered(&mut self, round: &mut Round<'_, '_>, payee: AuthorId, said: Answered) {
+        let Answered { payer, entry, sequence, receipt, is_refusal } = said;
+        let address = Address { payer, entry, payee: Some(payee) };
+        let receipt = receipt.and_then(|id| round.step.item(&Key::receipt(payee, id)));
+        let is_known = |held: &Letter| {
+            held.payment.is_none() && (receipt.is_none() || held.receipt == receipt)
+        };
+        let is_real =
+            || round.is_undecided(&address) || round.outcome(&address, sequence).is_some();
+        if self.letters.get(&address).map_or_else(|| !is_real(), is_known) {
+            return;
+        }
+        for page in round.pages_of(|author| author == payer) {
+            receipt.iter().for_each(|receipt| round.reply(page, receipt));
+        }
+        self.letters.remove(round.step, &Address { payee: None, ..address });
+        let refuses = is_refusal.then_some(sequence);
+        let letter = Letter { since: round.now(), payment: None, receipt, refuses };
+        self.letters.put(round, address, letter);
+    }
+
+    /// A payee has no verdict yet: the payer hears why.
+    pub(crate) fn not_now(
+        &self,
+        round: &mut Round<'_, '_>,
+        payee: AuthorId,
+        entry: Hash,
+        reason: NotNow,
+    ) {
+        let mut addresses = self.letters.iter().map(|(address, _)| address);
+        let Some(address) = addresses.find(|it| it.entry == entry && it.payee == Some(payee))
+        else {
+            return;
+        };
+        for page in round.pages_of(|author| author == address.payer) {
+            round.links.say(round.step, page, &Message::Reply(Reply::NotNow { entry, reason }));
+        }
+    }
+
+    /// An item is new: the pages get it whom it concerns, and letters go that have served.
+    pub(crate) fn forward(&mut self, round: &mut Round<'_, '_>, key: Key, source: Source) {
+        let is_by_page = source.link().is_some_and(|link| round.links.is_page(link));
+        let letters = &self.letters;
+        let concerns = |page: AuthorId| match key {
+            Key::Certificate(..) | Key::Bulletin(_) | Key::Freeze(_) | Key::Proof(_) => true,
+            Key::Grant(author, _) => author == page,
+            Key::Checkpoint(payer) => {
+                payer == page || letters.of(&payer).any(|(it, _)| it.payee == Some(page))
+            }
+            // Only a page says which payment its receipt is about.
+            Key::Receipt(signer, _) if !is_by_page => letters
+                .of(&page)
+                .any(|(it, letter)| it.payee == Some(signer) && letter.payment.is_some()),
+            Key::Receipt(..) | Key::Entry(..) => false,
+        };
+        let pages = round.links.pages(round.replica).filter(|page| concerns(page.author));
+        let pages = pages.map(|page| page.link).filter(|page| source.link() != Some(*page));
+        for page in pages.collect::<Vec<_>>() {
+            // A page takes a warning only about somebody whom it knows.
+            if let Key::Freeze(author) | Key::Proof(author) = key {
+                round.step.send(page, Payload::Item(Key::Grant(author, Serial::ENROLMENT)));
+            }
+            round.step.send(page, Payload::Item(key));
+        }
+        self.sweep(round, key);
+    }
+
+    /// Forgets letters about payments that the bank has decided: those that are answered, and those that nobody has come for in
+    /// long. A refusal stays while the bank says that it has paid: it has not heard of it.
+    fn sweep(&mut self, round: &mut Round<'_, '_>, news: Key) {
+        let has_served = |address: &Address, letter: &Letter| match news {
+            Key::Checkpoint(payer) if payer == address.payer && letter.payment.is_none() => {
+                letter.refuses.and_then(|at| round.outcome(address, at)) != Some(Outcome::Settled)
+            }
+            Key::Bulletin(bank) => {
+                let kept = address.payee.map_or(LETTER_TO_WHOMEVER_KEPT_S, |_| LETTER_KEPT_S);
+                letter.since.saturating_add(kept) < round.replica.bank_time(bank)
+            }
+            _ => false,
+        };
+        if !matches!(news, Key::Checkpoint(_) | Key::Bulletin(_)) {
+            return;
+        }
+        let served = self.letters.iter().filter(|(it, letter)| has_served(it, letter));
+        let gone = served.map(|(address, _)| *address).filter(|it| !round.is_undecided(it));
+        for address in gone.collect::<Vec<_>>() {
+            self.letters.remove(round.step, &address);
+        }
+    }
+}
+
+impl Round<'_, '_> {
+    /// A box that was without power may not know the time; its banks do.
+    fn now(&self) -> u32 {
+        let banks = self.replica.trust().network().definition().banks.iter();
+        banks.map(|bank| self.replica.bank_time(bank.number)).fold(self.step.now(), u32::max)
+    }
+
+    /// The links of those pages. One that has not ended a session may not have heard of a freeze: it gets its letters then.
+    fn pages_of(&self, is_meant: impl Fn(AuthorId) -> bool) -> Vec<LinkId> {
+        let pages = self.links.pages(self.replica).filter(|it| it.is_met && is_meant(it.author));
+        pages.map(|page| page.link).collect()
+    }
+
+    fn offer(&self, payment: &Payment) -> Option<Message> {
+        let Payment { entry: bytes, previous } = payment.clone();
+        let Ok(Item::Entry(entry)) = Item::decode(&self.replica.network(), &bytes) else {
+            return None;
+        };
+        offer::compose(self.replica, self.step, entry.header(), previous, bytes).map(Message::Offer)
+    }
+
+    fn reply(&mut self, link: LinkId, receipt: &[u8]) {
+        if let Ok(receipt) = List::new(receipt.to_vec()) {
+            self.links.say(self.step, link, &Message::Reply(Reply::Receipt(receipt)));
+        }
+    }
+
+    fn outcome(&self, address: &Address, sequence: u32) -> Option<Outcome> {
+        let payer = self.replica.author(&address.payer, self.step)?;
+        payer.checkpoint_in_effect(self.replica.trust())?.outcome(sequence, &address.entry)
+    }
+
+    fn is_undecided(&self, address: &Address) -> bool {
+        let payer = self.replica.author(&address.payer, self.step);
+        payer.is_some_and(|it| it.entries().chain(it.cached()).any(|it| it.id == address.entry))
+    }
+}

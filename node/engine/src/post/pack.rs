@@ -1,0 +1,117 @@
+//! What a box gives a courier for the bank. Giving forgets nothing: the next courier gets it, too, until the outcome has come.
+
+use super::{Post, Round};
+use crate::input::LinkId;
+use crate::limits::{PARCEL_BYTES_MAX, PARCEL_OTHERS_BYTES_MAX};
+use crate::parcel::{self, Parcel};
+use crate::wallet::Wallet;
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+use hundi_ledger::id::{AuthorId, Serial};
+use hundi_ledger::limits::HALF_AGE_AWAY_SECONDS;
+use hundi_ledger::record::entry::Kind;
+use hundi_ledger::replica::author::Author;
+use hundi_ledger::replica::{Key, Shelf};
+
+/// A parcel while it is filled.
+#[derive(Default)]
+struct Packing {
+    parcel: Parcel,
+    packed: BTreeSet<[u8; 32]>,
+    /// Bytes that there is room for.
+    room: usize,
+    /// Payments whose receipt no letter has.
+    unanswered: usize,
+}
+
+impl Packing {
+    /// Whether it is new, and there was room for it.
+    fn add(&mut self, item: Option<Vec<u8>>) -> bool {
+        let fits = |it: &Vec<u8>| {
+            it.len() <= self.room && self.packed.insert(*blake3::hash(it).as_bytes())
+        };
+        let Some(item) = item.filter(fits) else { return false };
+        self.room -= item.len();
+        self.parcel.items.push(item);
+        true
+    }
+}
+
+impl Post {
+    /// A courier has left its answers, and asks for the parcel. Whom no bank vouches for gets an empty one.
+    pub(crate) fn give_parcel(
+        &self,
+        round: &mut Round<'_, '_>,
+        link: LinkId,
+        own: Option<&Wallet>,
+    ) {
+        let may = round.links.may_carry(round.step.now_ms, round.replica, link);
+        let parcel = if may { self.pack(round, own) } else { Parcel::default() };
+        for message in parcel::messages(parcel) {
+            round.links.say(round.step, link, &message);
+        }
+    }
+
+    /// The village's own comes first: a box that has met a gateway holds a whole bank's payments.
+    fn pack(&self, round: &Round<'_, '_>, own: Option<&Wallet>) -> Parcel {
+        let (replica, shelf) = (round.replica, &*round.step);
+        let devices: BTreeSet<AuthorId> = round.links.neighbours().collect();
+        let payers = self.letters.iter().map(|(address, _)| address.payer);
+        let village = payers.chain(self.villagers.iter()).chain(devices.iter().copied());
+        let village: BTreeSet<AuthorId> = village.chain(own.map(Wallet::author)).collect();
+        let mut packing = Packing { room: PARCEL_BYTES_MAX, ..Packing::default() };
+        for id in &village {
+            let Some(author) = replica.author(id, shelf) else { continue };
+            let before = packing.parcel.items.len();
+            self.pack_payer(&mut packing, id, author, shelf);
+            // The answers are about whomever a parcel names: so a limit comes to somebody who has paid nothing.
+            let is_due = |at: u32| at.saturating_add(HALF_AGE_AWAY_SECONDS) < round.now();
+            let newest = author.grants().next_back();
+            let waits =
+                newest.is_some_and(|it| it.serial == Serial::ENROLMENT || is_due(it.not_before));
+            if waits && packing.parcel.items.len() == before {
+                packing.add(shelf.item(&Key::Grant(*id, Serial::ENROLMENT)));
+            }
+        }
+        let own = own.into_iter().flat_map(Wallet::own_keys);
+        for key in own.filter(|key| matches!(key, Key::Receipt(..))) {
+            packing.add(shelf.item(&key));
+        }
+        // Payees that are no pages here do not say which payment a receipt is about: their newest ones go along.
+        let waiting = || self.letters.iter().filter(|(_, letter)| letter.payment.is_some());
+        let silent = waiting().filter_map(|(address, _)| address.payee).chain(devices);
+        for payee in silent.filter(|it| !self.villagers.contains(it)).collect::<BTreeSet<_>>() {
+            let owed = waiting().filter(|(address, _)| address.payee == Some(payee)).count();
+            let signed = replica.receipts().filter(|(signer, _)| **signer == payee);
+            let signed: Vec<Key> = signed.map(|(_, id)| Key::receipt(payee, *id)).collect();
+            for key in signed.iter().rev().take(owed + packing.unanswered) {
+                packing.add(shelf.item(key));
+            }
+        }
+        packing.room = packing.room.min(PARCEL_OTHERS_BYTES_MAX);
+        replica.for_each_author(shelf, |id, author| {
+            if !village.contains(id) {
+                self.pack_payer(&mut packing, id, author, shelf);
+            }
+        });
+        packing.parcel
+    }
+
+    /// What no bank has decided of one payer, what payees have said of it, and a proof that its bank has not heard of.
+    fn pack_payer(&self, packing: &mut Packing, id: &AuthorId, author: &Author, shelf: &dyn Shelf) {
+        if author.proof().is_some() && author.freeze().is_none() {
+            packing.add(shelf.item(&Key::Proof(*id)));
+        }
+        let receipts = || self.letters.of(id).filter(|(_, letter)| letter.receipt.is_some());
+        for claim in author.entries().chain(author.cached()) {
+            let pays = matches!(claim.kind, Kind::PAYMENT | Kind::REFUND);
+            if packing.add(shelf.item(&Key::entry(*id, claim.id))) && pays {
+                packing.parcel.payments += 1;
+                packing.unanswered += usize::from(receipts().all(|(it, _)| it.entry != claim.id));
+            }
+        }
+        for (_, letter) in receipts() {
+            packing.add(letter.receipt.clone());
+        }
+    }
+}

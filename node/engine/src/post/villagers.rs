@@ -1,0 +1,52 @@
+//! Whose pages have come to a box lately. It asks their banks for their limits, also after a power cut.
+
+use crate::error::LoadError;
+use crate::limits::{LETTER_KEPT_S, VILLAGERS_MAX};
+use crate::step::Step;
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+use hundi_ledger::codec;
+use hundi_ledger::id::AuthorId;
+
+const PREFIX: &[u8] = b"villager/";
+/// Seconds after which a visit is written down again.
+const AGAIN_S: u32 = 24 * 3600;
+
+/// Each with its last visit, Unix seconds.
+pub(super) struct Villagers(BTreeMap<AuthorId, u32>);
+
+impl Villagers {
+    /// Takes them out of the stored state.
+    pub(super) fn take(state: &mut Vec<(Vec<u8>, Vec<u8>)>) -> Result<Self, LoadError> {
+        super::take_rows(state, PREFIX).map(Self)
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = AuthorId> {
+        self.0.keys().copied()
+    }
+
+    pub(super) fn contains(&self, author: &AuthorId) -> bool {
+        self.0.contains_key(author)
+    }
+
+    /// Notes a visit, and forgets who has not come for weeks, or for longest where there are too many.
+    pub(super) fn note(&mut self, step: &mut Step<'_>, villager: AuthorId, now: u32) {
+        if self.0.get(&villager).is_some_and(|last| last.abs_diff(now) < AGAIN_S) {
+            return;
+        }
+        self.0.remove(&villager);
+        while let Some((oldest, last)) = self.0.iter().min_by_key(|(_, last)| **last)
+            && (self.0.len() >= VILLAGERS_MAX || last.saturating_add(LETTER_KEPT_S) < now)
+        {
+            let oldest = *oldest;
+            self.0.remove(&oldest);
+            step.delete_state(state_key(&oldest));
+        }
+        self.0.insert(villager, now);
+        step.put_state(state_key(&villager), &(villager, now));
+    }
+}
+
+fn state_key(villager: &AuthorId) -> Vec<u8> {
+    [PREFIX, &codec::encode(villager)].concat()
+}

@@ -1,0 +1,47 @@
+//! What a page tells its village's box: whom it pays, and which payments it has taken.
+
+use super::Wallet;
+use crate::limits::UNDECIDED_PER_PAYER_MAX;
+use crate::message::{Answered, Message};
+use alloc::vec::Vec;
+use hundi_ledger::id::Hash;
+use hundi_ledger::offer::Offer;
+use hundi_ledger::record::item::Item;
+use hundi_ledger::replica::{Replica, Shelf};
+use hundi_ledger::seal;
+
+impl Wallet {
+    /// An own payment with the name of its payee; none once that has answered.
+    pub(crate) fn post(&self, replica: &Replica, shelf: &dyn Shelf, id: &Hash) -> Option<Message> {
+        let payee = self.records.get(id)?.party?.author;
+        Some(Message::Post { payee, offer: self.draft_offer(replica, shelf, id)? })
+    }
+
+    /// That a payment to this device needs no offer any more, with the receipt if there is one.
+    pub(crate) fn answered(&self, id: &Hash) -> Option<Answered> {
+        let record = self.records.get(id).filter(|it| !it.outgoing && !it.is_waiting())?;
+        let receipt = record.receipt.as_ref().map(|(receipt, _)| *receipt);
+        let (sequence, is_refusal) = (record.sequence(), record.is_refused());
+        Some(Answered { payer: record.author(), entry: *id, sequence, receipt, is_refusal })
+    }
+
+    /// All that is open, for a box that was away.
+    pub(crate) fn for_a_box(&self, replica: &Replica, shelf: &dyn Shelf) -> Vec<Message> {
+        let unanswered = self.unanswered.values().rev().take(UNDECIDED_PER_PAYER_MAX).rev();
+        let posts = unanswered.filter_map(|id| self.post(replica, shelf, id));
+        let taken = self.open_records().filter_map(|record| self.answered(&record.id));
+        posts.chain(taken.map(Message::Answered)).collect()
+    }
+
+    /// The entry of an offer, if it opens for this device by the grant that came with it. Nothing of it is verified.
+    pub(crate) fn is_payee_of(&mut self, offer: &Offer) -> Option<Hash> {
+        let Ok(Item::Entry(entry)) = Item::decode(&self.network, &offer.entry) else { return None };
+        let payer = offer.records.iter().find_map(|it| match Item::decode(&self.network, it) {
+            Ok(Item::Grant(grant)) if grant.author == entry.header().author => Some(grant),
+            _ => None,
+        })?;
+        let shared = self.shared.agree(&self.keys.sealing, &payer.author_sealing).ok()?;
+        seal::open_as_payee(&self.network, entry.header(), entry.body(), &shared).ok()?;
+        Some(entry.id())
+    }
+}

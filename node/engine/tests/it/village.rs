@@ -1,0 +1,378 @@
+//! Phones' pages that are linked with a box in their village, and couriers. The box knows everybody and no page knows another: a
+//! fresh network would hide that a page cannot find its payments by itself.
+
+use crate::bank::author;
+use crate::world::{Over, World};
+use hundi_engine::limits::{LETTERS_TO_WHOMEVER_MAX, LINKS_MAX};
+use hundi_engine::parcel::{self, About, Parcel};
+use hundi_engine::{Config, Input, LinkId, ask};
+use hundi_ledger::id::Hash;
+use hundi_ledger::record::checkpoint::Outcome;
+use hundi_ledger::record::item::Item;
+use hundi_ledger::replica::Key;
+use std::ops::RangeInclusive;
+
+const LIMIT: u64 = 100_000;
+/// The first device is the box, so a page's number is its seed.
+const BOX: usize = 0;
+const PAYER: usize = 1;
+const PAYEE: usize = 2;
+const THIRD: usize = 3;
+
+fn village(people: u8) -> World {
+    let mut world = World::new();
+    add_box(&mut world, 200, 1..=people);
+    for seed in 1..=people {
+        world.add_as(seed, LIMIT, Config { scope_bits: 64, links: 8, ..Config::default() });
+    }
+    world
+}
+
+fn add_box(world: &mut World, seed: u8, knows: RangeInclusive<u8>) -> usize {
+    let added =
+        world.add_as(seed, 0, Config { is_box: true, links: LINKS_MAX, ..Config::default() });
+    knows.for_each(|seed| world.publish(added, world.records(seed, LIMIT)));
+    added
+}
+
+fn open(world: &mut World, page: usize) -> LinkId {
+    let link = world.connect(page, BOX, Over::Post);
+    world.run();
+    link
+}
+
+/// Somebody looks at the wallet; returns the bytes that went over the link.
+fn look(world: &mut World, page: usize) -> usize {
+    let before = world.bytes;
+    let link = open(world, page);
+    world.cut(link);
+    world.bytes - before
+}
+
+fn words(world: &World, id: &Hash) -> [&'static str; 2] {
+    [PAYER, PAYEE].map(|it| {
+        let held = &world.devices[it];
+        held.engine.payment(id, &held.store).map_or("unheard", |view| view.state.word())
+    })
+}
+
+fn letters(world: &World) -> usize {
+    world.devices[BOX].store.state.keys().filter(|key| key.starts_with(b"letter/")).count()
+}
+
+/// A courier leaves answers at the box, and takes its parcel.
+fn carry(world: &mut World, courier: usize, answers: Vec<Vec<u8>>) -> Parcel {
+    let link = open(world, courier);
+    parcel::leave(answers).for_each(|bytes| world.input(BOX, Input::Message { link, bytes }));
+    world.run();
+    world.cut(link);
+    world.parcel.take().unwrap()
+}
+
+/// Entries, receipts, and the rest.
+fn kinds(world: &World, items: &[Vec<u8>]) -> [usize; 3] {
+    items.iter().fold([0; 3], |mut counts, item| {
+        counts[match Item::decode(&world.bank.id(), item).unwrap() {
+            Item::Entry(_) => 0,
+            Item::Receipt(_) => 1,
+            _ => 2,
+        }] += 1;
+        counts
+    })
+}
+
+#[test]
+fn two_pages_pay_each_other_and_a_third_one_hears_nothing_of_it() {
+    let mut world = village(3);
+    for page in [PAYER, PAYEE, THIRD] {
+        open(&mut world, page);
+    }
+    let before = world.devices[THIRD].store.clone();
+    let id = world.paid(PAYER, PAYEE, 300);
+    assert_eq!(words(&world, &id), ["received"; 2]);
+    world.decide(BOX, 1, id, Outcome::Settled);
+    world.run();
+    assert_eq!(words(&world, &id), ["settled"; 2]);
+    assert_eq!(letters(&world), 0);
+    world.pass(300);
+    assert_eq!(world.devices[THIRD].store, before);
+}
+
+#[test]
+fn payer_and_payee_need_not_be_there_together_and_the_box_may_lose_power() {
+    let mut world = village(2);
+    let id = world.paid(PAYER, PAYEE, 300);
+    let mut visit = |page| {
+        look(&mut world, page);
+        world.crash(BOX);
+        words(&world, &id)
+    };
+    assert_eq!(visit(PAYER), ["signed", "unheard"]);
+    assert_eq!(visit(PAYEE), ["signed", "received"]);
+    assert_eq!(visit(PAYER), ["received"; 2]);
+    world.decide(BOX, 1, id, Outcome::Settled);
+    look(&mut world, PAYER);
+    look(&mut world, PAYEE);
+    assert_eq!(words(&world, &id), ["settled"; 2]);
+}
+
+#[test]
+fn who_was_off_until_the_bank_had_paid_hears_of_it_at_the_box() {
+    let mut world = village(2);
+    let id = world.paid(PAYER, PAYEE, 300);
+    look(&mut world, PAYER);
+    world.decide(BOX, 1, id, Outcome::Settled);
+    world.crash(BOX);
+    assert_eq!(world.devices[BOX].engine.letters_waiting(), 1);
+    look(&mut world, PAYEE);
+    assert_eq!(words(&world, &id)[1], "settled");
+    assert_eq!(world.devices[BOX].engine.letters_waiting(), 0);
+}
+
+#[test]
+fn catching_up_costs_the_same_whatever_others_have_paid() {
+    let cost = |others: usize| {
+        let mut world = village(22);
+        let links: Vec<LinkId> = (3..=12).map(|page| open(&mut world, page)).collect();
+        for at in 0..others {
+            // Half of their payees are there, and half are off.
+            world.paid(3 + at % 10, 3 + (at + 1) % 10 + 10 * (at % 2), 100);
+        }
+        links.into_iter().for_each(|link| world.cut(link));
+        let id = world.paid(PAYER, PAYEE, 300);
+        look(&mut world, PAYER);
+        let bytes = look(&mut world, PAYEE);
+        assert_eq!(words(&world, &id)[1], "received");
+        bytes
+    };
+    let (alone, among_many) = (cost(0), cost(100));
+    assert!(among_many <= alone + 64, "{alone} bytes alone, {among_many} beside 100 payments");
+}
+
+#[test]
+fn sixty_four_pages_are_at_one_box() {
+    let mut world = village(64);
+    for page in 1..=64 {
+        open(&mut world, page);
+    }
+    for payer in 1..=64 {
+        let (payee, before) = (payer % 64 + 1, world.delivered);
+        let id = world.paid(payer, payee, 100);
+        assert_eq!([world.word(payer, &id), world.word(payee, &id)], ["received"; 2]);
+        assert!(world.delivered - before < 16, "nobody else is told");
+    }
+}
+
+#[test]
+fn pages_at_two_boxes_pay_each_other_in_words_that_every_release_knows() {
+    for over in [Over::Link, Over::Gossip] {
+        let mut world = village(2);
+        let other = add_box(&mut world, 201, 1..=2);
+        world.connect(BOX, other, over);
+        world.connect(PAYEE, other, Over::Post);
+        open(&mut world, PAYER);
+        let id = world.paid(PAYER, PAYEE, 300);
+        assert_eq!(words(&world, &id), ["received"; 2]);
+        world.decide(BOX, 1, id, Outcome::Settled);
+        world.run();
+        assert_eq!(words(&world, &id), ["settled"; 2]);
+    }
+}
+
+#[test]
+fn a_device_of_its_own_and_the_box_itself_pay_pages_and_are_paid() {
+    let mut world = village(2);
+    let device = world.add(9, LIMIT);
+    world.publish(BOX, world.records(200, LIMIT));
+    world.connect(device, BOX, Over::Gossip);
+    open(&mut world, PAYER);
+    open(&mut world, PAYEE);
+    for (payer, payee) in [(device, PAYER), (PAYER, device), (BOX, PAYER), (PAYER, BOX)] {
+        let id = world.paid(payer, payee, 300);
+        assert_eq!([world.word(payer, &id), world.word(payee, &id)], ["received"; 2]);
+    }
+    assert_eq!(world.entries_stored(PAYEE), 0, "it was offered some, and has kept none");
+    let parcel = carry(&mut world, PAYEE, Vec::new());
+    assert_eq!((parcel.payments, kinds(&world, &parcel.items)[1]), (4, 4));
+}
+
+#[test]
+fn what_names_no_payee_is_kept_within_bounds() {
+    let mut world = village(2);
+    for seed in 10..20 {
+        let device = world.add(seed, LIMIT);
+        world.connect(device, BOX, Over::Link);
+        let first = world.paid(device, PAYEE, 100);
+        for _ in 0..7 {
+            world.paid(device, PAYEE, 100);
+        }
+        world.decide(BOX, seed, first, Outcome::Settled);
+    }
+    assert_eq!(world.devices[BOX].engine.letters_waiting(), LETTERS_TO_WHOMEVER_MAX);
+    world.cut_all();
+    look(&mut world, PAYEE);
+    let heard = world.history(PAYEE);
+    assert!(heard.len() >= LETTERS_TO_WHOMEVER_MAX, "{}", heard.len());
+    assert_eq!(world.devices[BOX].engine.letters_waiting(), 0);
+}
+
+#[test]
+fn a_freeze_reaches_a_page_that_has_never_heard_of_the_thief() {
+    for is_there in [true, false] {
+        let mut world = village(2);
+        if is_there {
+            open(&mut world, PAYEE);
+        }
+        world.publish(BOX, vec![world.bank.freeze(author(1))]);
+        world.run();
+        if !is_there {
+            look(&mut world, PAYEE);
+        }
+        assert!(world.devices[PAYEE].engine.replica().is_frozen(&author(1)));
+    }
+}
+
+#[test]
+fn a_stranger_gets_no_letter_and_no_parcel_and_cannot_readdress_a_payment() {
+    let mut world = village(3);
+    let stranger =
+        world.add_with(Some(77), Config { scope_bits: 64, ..Config::default() }, <_>::default());
+    open(&mut world, stranger);
+    let link = open(&mut world, THIRD);
+    let id = world.paid(PAYER, PAYEE, 300);
+    // A neighbour has seen the code, and posts it to itself.
+    let payer = &world.devices[PAYER];
+    let offer = payer.engine.offer_of(&id, &payer.store).unwrap();
+    let bytes = [&[19][..], &author(3).to_bytes(), &offer[1..]].concat();
+    world.input(BOX, Input::Message { link, bytes });
+    assert_eq!((world.entries_stored(BOX), letters(&world)), (1, 0));
+    look(&mut world, PAYER);
+    assert_eq!(world.entries_stored(stranger), 0);
+    assert_eq!(carry(&mut world, stranger, Vec::new()), Parcel::default());
+    world.publish(BOX, vec![world.bank.freeze(author(3))]);
+    assert_eq!(carry(&mut world, THIRD, Vec::new()), Parcel::default());
+}
+
+#[test]
+fn couriers_bring_a_hundred_payments_to_the_bank_and_the_answers_back() {
+    let mut world = village(21);
+    let courier = 21;
+    (1..=20).for_each(|page| _ = open(&mut world, page));
+    let mut paid = Vec::new();
+    for at in 0..100 {
+        let (payer, payee) = (1 + at % 20, 1 + (at + 1 + at / 20) % 20);
+        paid.push((payer, payee, world.paid(payer, payee, 100)));
+    }
+    world.cut_all();
+    let parcel = carry(&mut world, courier, Vec::new());
+    assert_eq!((parcel.payments, &kinds(&world, &parcel.items)[..2]), (100, &[100, 100][..]));
+    assert!(parcel.items.iter().map(Vec::len).sum::<usize>() < 55_000);
+    assert_eq!(world.entries_stored(courier), 0, "it merges nothing");
+
+    // One who is lost, and one who makes answers up, change nothing.
+    world.crash(BOX);
+    let mut forged = world.bank.checkpoint(author(1), 9, Some((0, paid[0].2)), &[]);
+    *forged.last_mut().unwrap() ^= 1;
+    assert_eq!(carry(&mut world, courier, vec![forged]), parcel);
+
+    let gateway = world.add_gateway();
+    (1..=22).for_each(|seed| world.publish(gateway, world.records(seed, LIMIT)));
+    world.publish(gateway, parcel.items.clone());
+    assert_eq!(world.told(gateway).len(), 100);
+    let about = About::read(world.devices[gateway].engine.replica().trust(), &parcel.items);
+    let is_answered = |world: &World| {
+        world.devices[gateway].engine.has_answers(&about, &world.devices[gateway].store)
+    };
+    for seed in 1..=20 {
+        assert!(!is_answered(&world));
+        let own = paid.iter().filter(|(payer, ..)| *payer == usize::from(seed));
+        let named: Vec<_> = (0..).zip(own).map(|(at, it)| (at, it.2, Outcome::Settled)).collect();
+        let last = named.last().map(|(at, id, _)| (*at, *id));
+        world.publish(gateway, vec![world.bank.checkpoint(author(seed), 1, last, &named)]);
+    }
+    assert!(is_answered(&world));
+    world.publish(gateway, vec![world.grant(1, 2, LIMIT)]);
+    let answers = world.devices[gateway].engine.answers(&about, &world.devices[gateway].store);
+    assert!(!answers.contains(&world.grant(22, 0, 0)), "nothing of anybody else");
+
+    let next = carry(&mut world, courier, answers);
+    assert_eq!((kinds(&world, &next.items)[..2].to_vec(), letters(&world)), (vec![0, 0], 0));
+    (1..=20).for_each(|page| _ = look(&mut world, page));
+    for (payer, payee, id) in paid {
+        assert_eq!([world.word(payer, &id), world.word(payee, &id)], ["settled"; 2]);
+    }
+    assert_eq!(world.balance(PAYER).grant.unwrap().serial.0, 2, "a new limit has come");
+}
+
+#[test]
+fn what_was_paid_by_code_goes_along_with_its_receipt() {
+    let mut world = village(3);
+    world.pay_at_stall(PAYER, PAYEE, 300);
+    look(&mut world, PAYEE);
+    let parcel = carry(&mut world, THIRD, Vec::new());
+    assert_eq!(kinds(&world, &parcel.items)[..2], [1, 1]);
+}
+
+#[test]
+fn a_refusal_goes_along_until_the_bank_has_returned_the_money() {
+    for is_before_outcome in [true, false] {
+        let mut world = village(3);
+        let request = world.request(PAYEE, 300);
+        let id = world.pay(PAYER, &request);
+        look(&mut world, PAYER);
+        world.command(PAYEE, ask::Withdraw { request: request.request }.into());
+        if is_before_outcome {
+            look(&mut world, PAYEE);
+        }
+        world.decide(BOX, 1, id, Outcome::Settled);
+        if !is_before_outcome {
+            look(&mut world, PAYEE);
+        }
+        assert!(!world.devices[BOX].store.items.contains_key(&Key::entry(author(1), id)));
+        let parcel = carry(&mut world, THIRD, Vec::new());
+        assert_eq!(kinds(&world, &parcel.items)[..2], [0, 1]);
+        world.decide(BOX, 1, id, Outcome::Returned);
+        assert_eq!(letters(&world), 0);
+    }
+}
+
+#[test]
+fn a_parcel_asks_for_the_limit_of_who_has_paid_nothing_also_after_a_power_cut() {
+    let mut world = village(3);
+    look(&mut world, PAYER);
+    let asks =
+        |world: &mut World| carry(world, THIRD, Vec::new()).items.contains(&world.grant(1, 0, 0));
+    assert!(!asks(&mut world));
+    world.crash(BOX);
+    world.now_ms += 25 * 3_600_000;
+    assert!(asks(&mut world));
+}
+
+#[test]
+fn a_couriers_own_page_brings_the_freezes_of_the_whole_bank() {
+    let mut world = village(2);
+    let gateway = world.add_gateway();
+    world
+        .publish(gateway, [world.records(50, LIMIT), vec![world.bank.freeze(author(50))]].concat());
+    world.meet(PAYER, gateway, 1);
+    look(&mut world, PAYER);
+    look(&mut world, PAYEE);
+    assert!(world.devices[PAYEE].engine.replica().is_frozen(&author(50)));
+}
+
+#[test]
+fn nobody_answers_a_payment_that_there_is_not() {
+    let mut world = village(3);
+    let link = open(&mut world, THIRD);
+    let bytes = [&[20][..], &author(1).to_bytes(), &[7; 32], &[0; 6]].concat();
+    world.input(BOX, Input::Message { link, bytes: bytes.clone() });
+    assert_eq!(letters(&world), 0);
+    // The same words about one that there is.
+    let id = world.pay_at_stall(PAYER, THIRD, 300);
+    world.run();
+    let paid = letters(&world);
+    let link = open(&mut world, PAYEE);
+    let bytes = [&bytes[..35], &id.0, &bytes[67..]].concat();
+    world.input(BOX, Input::Message { link, bytes });
+    assert_eq!((paid, letters(&world)), (1, 2));
+}

@@ -1,0 +1,139 @@
+//! How a village's box is named: on its paper, in a request's hints, and by a bank. `192.168.4.1-` and the beginning of its key.
+
+use hundi_ledger::id::AuthorId;
+use std::fmt;
+use std::net::{IpAddr, Ipv4Addr};
+use std::str::FromStr;
+use thiserror::Error;
+
+/// Where every box answers. The policy of the page names it, and phones keep that policy.
+pub const PORT: u16 = 4250;
+/// What stands before a name, in a hint and in an address.
+const MARK: &str = "box=";
+/// Hexadecimal digits of the key: nobody finds a second key that begins so.
+const KEY_DIGITS: usize = 20;
+/// Letters of the longest host.
+const HOST_MAX: usize = 63;
+
+/// One box.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct BoxName {
+    host: String,
+    key: String,
+}
+
+/// Why a text names no box.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
+pub enum BoxNameError {
+    /// It has another form.
+    #[error("this is not the name of a box: copy all of it, as `hundi box` prints it")]
+    Form,
+    /// Browsers would not call it.
+    #[error(
+        "phones reach a box only at a private IPv4 address such as 192.168.4.1, or a name that ends in .local"
+    )]
+    Host,
+}
+
+/// Whether an address is one of the local network.
+pub fn is_near(address: IpAddr) -> bool {
+    match address.to_canonical() {
+        IpAddr::V4(it) => it.is_private() || it.is_loopback() || it.is_link_local(),
+        IpAddr::V6(it) => it.is_loopback() || it.is_unique_local() || it.is_unicast_link_local(),
+    }
+}
+
+impl BoxName {
+    /// The box with that key, at that host.
+    ///
+    /// # Errors
+    /// When no browser would call that host.
+    pub fn new(host: &str, author: &AuthorId) -> Result<Self, BoxNameError> {
+        format!("{host}-{}", &author.key.to_string()[..KEY_DIGITS]).parse()
+    }
+
+    /// The box that a hint, a link or a message names.
+    pub fn find(text: &str) -> Option<Self> {
+        let lower = text.to_ascii_lowercase();
+        let (_, rest) = lower.split_once(MARK)?;
+        let is_inside = |it: char| it.is_ascii_alphanumeric() || ".-".contains(it);
+        rest.split(|it| !is_inside(it)).next()?.trim_end_matches('.').parse().ok()
+    }
+
+    /// As it stands among a request's hints, and behind the `?` of a link.
+    pub fn hint(&self) -> String {
+        format!("{MARK}{self}")
+    }
+
+    /// Whether it is the box that has proved that key.
+    pub fn has_key(&self, author: &AuthorId) -> bool {
+        author.key.to_string().starts_with(&self.key)
+    }
+}
+
+impl FromStr for BoxName {
+    type Err = BoxNameError;
+
+    fn from_str(text: &str) -> Result<Self, BoxNameError> {
+        let text = text.trim().to_ascii_lowercase();
+        let (host, key) = text.rsplit_once('-').ok_or(BoxNameError::Form)?;
+        if key.len() != KEY_DIGITS || !key.bytes().all(|it| it.is_ascii_hexdigit()) {
+            return Err(BoxNameError::Form);
+        }
+        let is_label = |it: &str| {
+            !it.is_empty() && it.bytes().all(|it| it.is_ascii_alphanumeric() || it == b'-')
+        };
+        let is_local = host.len() <= HOST_MAX && host.strip_suffix(".local").is_some_and(is_label);
+        if !is_local && !host.parse::<Ipv4Addr>().is_ok_and(|it| is_near(it.into())) {
+            return Err(BoxNameError::Host);
+        }
+        Ok(Self { host: host.to_owned(), key: key.to_owned() })
+    }
+}
+
+impl fmt::Display for BoxName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}-{}", self.host, self.key)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use hundi_ledger::id::{BankNumber, PublicKey};
+
+    #[test]
+    fn a_box_is_found_in_what_people_paste_and_only_on_the_local_network() {
+        let author = |byte| AuthorId { bank: BankNumber(1), key: PublicKey([byte; 32]) };
+        for host in ["192.168.4.1", "10.42.0.1", "tea-stall.local"] {
+            let name = BoxName::new(host, &author(0xab)).unwrap();
+            assert!(name.has_key(&author(0xab)) && !name.has_key(&author(0xac)));
+            let hint = name.hint();
+            for text in [
+                hint.to_uppercase(),
+                format!("https://pay.example/?{hint}#pay=AbC"),
+                format!("हमारा बॉक्स: https://pay.example/?{hint}."),
+            ] {
+                assert_eq!(BoxName::find(&text).as_ref(), Some(&name), "{text}");
+            }
+            assert_eq!(BoxName::find(&hint[..hint.len() - 1]), None);
+        }
+        for host in ["8.8.8.8", "0.0.0.0", "pay.example", "a.b.local", ".local", "a/b.local", ""] {
+            assert_eq!(BoxName::new(host, &author(1)), Err(BoxNameError::Host), "{host}");
+        }
+    }
+
+    #[test]
+    fn callers_are_near_by_either_kind_of_address() {
+        for (address, near) in [
+            ("172.16.0.9", true),
+            ("::ffff:192.168.1.2", true),
+            ("fd00::1", true),
+            ("172.32.0.9", false),
+            ("::ffff:203.0.113.9", false),
+            ("2001:db8::1", false),
+        ] {
+            assert_eq!(is_near(address.parse().unwrap()), near, "{address}");
+        }
+    }
+}

@@ -1,0 +1,114 @@
+//! `box`: how a village's box is, and the paper that tells phones of it.
+
+use super::account::address;
+use anyhow::anyhow;
+use hundi_api::mesh::Status;
+use hundi_ledger::id::AuthorId;
+use hundi_node::client::Client;
+use hundi_node::command_line::{Failure, Report, paragraph};
+use hundi_node::home::replace_private;
+use hundi_node::near::BoxName;
+use hundi_node::paper::{escape, fill, in_all_languages};
+use hundi_node::qr;
+use serde_json::json;
+use std::path::{Path, PathBuf};
+
+const PAPER: &str = include_str!("box.html");
+
+/// What `box` takes.
+#[derive(Debug, clap::Args)]
+pub(super) struct BoxArgs {
+    /// Write the paper for the wall to this file, a page to print.
+    #[arg(long, value_name = "FILE", requires_all = ["wifi", "bank"])]
+    paper: Option<PathBuf>,
+    /// The name of the Wi-Fi, for the paper.
+    #[arg(long, value_name = "NAME", requires = "paper")]
+    wifi: Option<String>,
+    /// Its password, unless it is open.
+    #[arg(long, requires = "wifi", allow_hyphen_values = true)]
+    password: Option<String>,
+    /// The address at which the village's phones open their wallet, such as pay.example.org.
+    #[arg(long, env = "HUNDI_BANK_URL", value_name = "URL")]
+    bank: Option<String>,
+    /// The box's address on that Wi-Fi, if it has several.
+    #[arg(long, value_name = "IP")]
+    address: Option<String>,
+}
+
+pub(super) fn execute(client: &Client, args: &BoxArgs) -> Result<Report, Failure> {
+    let status: Status = client.get("/v1/status")?;
+    let mut near = status.near.ok_or_else(|| {
+        Failure::refused(anyhow!("this device is no box: start it with `hundi run --near 0.0.0.0`"))
+    })?;
+    if let Some(host) = &args.address {
+        let author: AuthorId = status.author.unwrap_or_default().parse().map_err(Failure::lacks)?;
+        near.names = vec![BoxName::new(host, &author).map_err(Failure::usage)?.to_string()];
+    }
+    let mut shown: String = near.names.iter().map(|name| format!("box       {name}\n")).collect();
+    if near.names.is_empty() {
+        shown +=
+            &paragraph("box       ", "has no address on a local network yet: is its Wi-Fi on?");
+    }
+    shown += &format!(
+        "phones    {} here now\nwaiting   {} for the bank, {} for their payees\n",
+        near.phones, status.entries, near.letters
+    );
+    if let Some(file) = &args.paper {
+        let [name] = &near.names[..] else {
+            let has = if near.names.is_empty() { "none".to_owned() } else { near.names.join(", ") };
+            let which = format!("say with --address where phones find this box. It has: {has}");
+            return Err(Failure::usage(anyhow!(which)));
+        };
+        write_paper(file, &name.parse().map_err(Failure::lacks)?, args)?;
+        shown += &format!("{}: print it, and hang it where people pay\n", file.display());
+    }
+    let json = json!({
+        "names": near.names, "phones": near.phones, "letters": near.letters, "entries": status.entries,
+    });
+    Ok(Report::new(shown, json))
+}
+
+fn write_paper(file: &Path, name: &BoxName, args: &BoxArgs) -> Result<(), Failure> {
+    let [wifi, password, bank] =
+        [&args.wifi, &args.password, &args.bank].map(|it| it.as_deref().unwrap_or_default());
+    let origin = address(bank)?;
+    let url = format!("{origin}/?{}", name.hint());
+    let code = |text: &str| {
+        qr::for_paper(text).map_err(|_| Failure::usage(anyhow!("no Wi-Fi has so long a name")))
+    };
+    let marks = [
+        ("{title}", in_all_languages("span", "span", &["box-paper"])),
+        ("{first}", in_all_languages("div", "p", &["box-paper-1"])),
+        ("{second}", in_all_languages("div", "p", &["box-paper-2"])),
+        ("{notes}", in_all_languages("div", "p", &["box-paper-notes"])),
+        ("{wifi}", escape(wifi)),
+        ("{password}", escape(password)),
+        ("{wifi-code}", code(&wifi_code(wifi, password))?),
+        ("{url}", escape(&url)),
+        ("{code}", code(&url)?),
+    ];
+    replace_private(file, fill(PAPER, &marks).as_bytes()).map_err(Failure::lacks)
+}
+
+/// What the camera of a phone takes for a Wi-Fi.
+fn wifi_code(name: &str, password: &str) -> String {
+    let escaped = |text: &str| -> String {
+        let letter = |it: char| "\\;,:\"".contains(it).then_some('\\').into_iter().chain([it]);
+        text.chars().flat_map(letter).collect()
+    };
+    match password {
+        "" => format!("WIFI:T:nopass;S:{};;", escaped(name)),
+        _ => format!("WIFI:T:WPA;S:{};P:{};;", escaped(name), escaped(password)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_wifi_may_have_any_name() {
+        assert_eq!(wifi_code("गाँव", ""), "WIFI:T:nopass;S:गाँव;;");
+        assert_eq!(wifi_code("Ravi;s", r"a:b\c"), r"WIFI:T:WPA;S:Ravi\;s;P:a\:b\\c;;");
+    }
+}

@@ -1,0 +1,60 @@
+//! `village`: accounts whose phones are at a box.
+
+use super::why::Why;
+use clap::Args;
+use hundi_gateway::wire::accounts::Account;
+use hundi_gateway::wire::villages::{SetVillage, Village};
+use hundi_journal::account::CustomerId;
+use hundi_node::client::Client;
+use hundi_node::command_line::{Failure, Report};
+use serde_json::{Map, json};
+
+#[derive(Debug, Args)]
+pub(crate) struct VillageArgs {
+    /// The numbers of the accounts. With nothing else, the command shows what holds for them.
+    #[arg(required = true, value_name = "ACCOUNT")]
+    accounts: Vec<CustomerId>,
+    /// Tell their phones of this box: its name, as `hundi box` prints it.
+    #[arg(long = "box", value_name = "NAME")]
+    near: Option<String>,
+    /// How often each phone pays until the bank has answered: 10 to 60.
+    #[arg(long, value_name = "N")]
+    payments: Option<u8>,
+    /// For how many days its limit lasts: 3 to 10.
+    #[arg(long, value_name = "N")]
+    days: Option<u8>,
+    /// They have left the village: all is as for everybody again.
+    #[arg(long, conflicts_with_all = ["near", "payments", "days"])]
+    leave: bool,
+    #[command(flatten)]
+    why: Why,
+}
+
+pub(super) fn execute(client: &Client, args: &VillageArgs) -> Result<Report, Failure> {
+    // A number that is wrong changes none of them.
+    let find = |account| client.get::<Account>(&format!("/v1/accounts/{account}"));
+    let accounts = args.accounts.iter().map(find).collect::<Result<Vec<_>, _>>()?;
+    let changes = args.leave || args.near.is_some() || args.payments.or(args.days).is_some();
+    let (mut shown, mut all) = (String::new(), Map::new());
+    for Account { account, name, .. } in accounts {
+        let path = format!("/v1/accounts/{account}/village");
+        let mut village: Village = client.get(&path)?;
+        if changes {
+            let set = SetVillage {
+                near: args.near.clone().or(village.near),
+                payments: args.payments.or(Some(village.payments)),
+                days: args.days.or(Some(village.days)),
+            };
+            let set = if args.leave { SetVillage::default() } else { set };
+            village = args.why.says(client).post(&path, &set)?;
+        }
+        let Village { near, payments, days } = &village;
+        let near = near.as_ref().map_or("no box".to_owned(), |name| format!("box {name}"));
+        shown += &format!("{name}\n  {near}, {payments} payments, {days} days\n");
+        all.insert(account, json!(village));
+    }
+    if changes {
+        shown += "Payments and days hold from each phone's next renewal on.\n";
+    }
+    Ok(Report::new(shown, json!({ "accounts": all })))
+}

@@ -1,0 +1,255 @@
+//! A village without a network, for days: phones that are pages, a box that loses power, and couriers. A page never listens, and runs
+//! only while somebody looks at it. The bank hears nothing but what couriers bring.
+
+use super::identity::START;
+use super::people::Wish;
+use super::random::{Dice, Purpose};
+use super::scenario::{Fixed, Scenario};
+use super::ways::Village;
+use super::world::World;
+use anyhow::{Context, Result};
+use hundi_engine::ask;
+use hundi_engine::limits::PUBLISH_ITEMS_MAX;
+use hundi_engine::parcel::{self, About};
+use serde::Serialize;
+use serde_json::json;
+use std::collections::{BTreeMap, BTreeSet};
+
+const MINUTE_MS: u64 = 60_000;
+const HOUR_MS: u64 = 60 * MINUTE_MS;
+const DAY_MS: u64 = 24 * HOUR_MS;
+/// The bank's gateway, and the box.
+const GATEWAY: u32 = 0;
+pub(super) const BOX: u32 = 1;
+/// One in so many people has a shop.
+const SHOP_ONE_IN: usize = 6;
+/// What everybody buys on a day, and how often a wallet is opened besides, at most.
+const PURCHASES_MAX: u64 = 8;
+const LOOKS_MAX: u64 = 3;
+/// Percent of the days on which a courier stays at home, and of the trips on which the wallet is not opened in town.
+const AT_HOME_PERCENT: u64 = 20;
+const FORGETS_PERCENT: u64 = 10;
+/// Days after the last purchase that is counted, so that its outcome can come.
+const DAYS_AFTER: u64 = 3;
+
+/// What is measured.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub struct Setting {
+    /// People with a phone.
+    pub people: u32,
+    /// How many of them carry, once or twice a day.
+    pub couriers: u32,
+    /// What the bank has set for them.
+    pub village: Village,
+    /// Days whose purchases are counted.
+    pub days: u64,
+}
+
+/// What one seed came to.
+#[derive(Clone, Debug, Default)]
+pub struct Days {
+    /// Times that somebody wanted to pay.
+    pub wanted: u64,
+    /// For each payment that its payee accepted, minutes until the bank had it; `u64::MAX` if it never did.
+    pub settled_min: Vec<u64>,
+    /// The same until its payee read that the bank has paid.
+    pub known_min: Vec<u64>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Deed {
+    Power(bool),
+    Looks(u32),
+    Sleeps(u32),
+    Buys {
+        payer: u32,
+        shop: u32,
+    },
+    /// A courier opens the wallet at the box, and goes to town or stays.
+    AtBox {
+        courier: u32,
+        leaves: bool,
+    },
+    InTown(u32),
+}
+
+struct Experiment {
+    world: World,
+    dice: Dice,
+    plan: BTreeSet<(u64, Deed)>,
+    /// Until when each page is looked at.
+    awake: BTreeMap<u32, u64>,
+    travelling: BTreeSet<u32>,
+    /// What couriers have with them.
+    parcels: BTreeMap<u32, Vec<Vec<u8>>>,
+    answers: BTreeMap<u32, Vec<Vec<u8>>>,
+}
+
+/// Runs one seed.
+///
+/// # Errors
+/// When something was violated.
+pub fn run(seed: u64, setting: &Setting) -> Result<Days> {
+    let parts = json!({
+        "nodes": setting.people + 1, "gateways": 1, "banks": 1, "minutes": 60, "heals": false, "visits": true,
+        "radio": { "villages": 1, "scan_s": 86_400 }, "faults": {}, "adversaries": [],
+        "ways": { "village": setting.village },
+    });
+    let scenario = Scenario::of(seed, &Fixed { parts: Some(parts), ..Fixed::default() })?;
+    let mut experiment = Experiment {
+        world: World::staged(seed, &scenario)?,
+        dice: Dice::new(seed, Purpose::Graph),
+        plan: BTreeSet::new(),
+        awake: BTreeMap::new(),
+        travelling: BTreeSet::new(),
+        parcels: BTreeMap::new(),
+        answers: BTreeMap::new(),
+    };
+    let people: Vec<u32> = experiment.world.phones().filter(|node| *node != BOX).collect();
+    people.iter().for_each(|page| experiment.switch(*page, false));
+    for day in 0..setting.days + DAYS_AFTER {
+        experiment.plan_day(day * DAY_MS, &people, setting.couriers as usize);
+    }
+    let (counted_ms, mut wanted) = (setting.days * DAY_MS, 0);
+    while let Some((at_ms, deed)) = experiment.plan.pop_first() {
+        experiment.world.run_until(at_ms.max(experiment.world.now_ms()));
+        let is_purchase = experiment.act(deed)?;
+        wanted += u64::from(is_purchase && at_ms < counted_ms);
+        experiment.world.still_holds()?;
+    }
+    let facts = experiment.world.facts();
+    experiment.world.audit(&facts);
+    experiment.world.still_holds()?;
+    Ok(Days { wanted, ..experiment.waits(counted_ms) })
+}
+
+impl Experiment {
+    /// Shops are the first of the people, and couriers the last: more couriers change nothing else of a seed's days.
+    fn plan_day(&mut self, from_ms: u64, people: &[u32], couriers: usize) {
+        let Self { dice, plan, .. } = self;
+        let hour = |dice: &mut Dice, from, to| from_ms + dice.between(from * HOUR_MS, to * HOUR_MS);
+        let cut_ms = hour(dice, 1, 20);
+        let back_ms = cut_ms + dice.between(HOUR_MS / 2, 4 * HOUR_MS);
+        plan.extend([(cut_ms, Deed::Power(false)), (back_ms, Deed::Power(true))]);
+        let shops = &people[..people.len().div_ceil(SHOP_ONE_IN)];
+        for (behind, person) in people.iter().rev().copied().enumerate() {
+            for _ in 0..dice.between(0, PURCHASES_MAX) {
+                let shop = dice.pick(shops).filter(|shop| *shop != person);
+                let at_ms = hour(dice, 7, 20);
+                plan.extend(shop.map(|shop| (at_ms, Deed::Buys { payer: person, shop })));
+            }
+            for _ in 0..dice.between(1, LOOKS_MAX) {
+                plan.insert((hour(dice, 6, 22), Deed::Looks(person)));
+            }
+            let trips = if dice.percent(AT_HOME_PERCENT) { 0 } else { dice.between(1, 2) as usize };
+            for leaves in [7, 14].into_iter().take(trips) {
+                let left_ms = hour(dice, leaves, leaves + 3);
+                let (forgets, courier) = (dice.percent(FORGETS_PERCENT), person);
+                if behind < couriers {
+                    plan.insert((left_ms, Deed::AtBox { courier, leaves: true }));
+                    plan.extend((!forgets).then_some((left_ms + HOUR_MS, Deed::InTown(courier))));
+                    plan.insert((left_ms + 3 * HOUR_MS, Deed::AtBox { courier, leaves: false }));
+                }
+            }
+        }
+    }
+
+    /// Returns whether somebody wanted to pay.
+    fn act(&mut self, deed: Deed) -> Result<bool> {
+        match deed {
+            Deed::Power(on) => self.switch(BOX, on),
+            Deed::Looks(page) | Deed::Buys { payer: page, .. }
+                if self.travelling.contains(&page) => {}
+            Deed::Looks(page) => _ = self.open(page, BOX),
+            Deed::Sleeps(page) if self.awake.get(&page) > Some(&self.world.now_ms()) => {}
+            Deed::Sleeps(page) => self.switch(page, false),
+            Deed::Buys { payer, shop } => {
+                self.buy(payer, shop);
+                return Ok(true);
+            }
+            Deed::AtBox { courier, leaves } => {
+                self.visit_box(courier);
+                _ = if leaves {
+                    self.travelling.insert(courier)
+                } else {
+                    self.travelling.remove(&courier)
+                };
+            }
+            Deed::InTown(courier) => self.visit_bank(courier)?,
+        }
+        Ok(false)
+    }
+
+    /// Starts a device, or stops it in the middle of whatever it does.
+    fn switch(&mut self, node: u32, on: bool) {
+        self.world.node(node).away = !on;
+        if on { self.world.restart(node) } else { self.world.crash(node) }
+    }
+
+    /// Somebody opens the wallet for a minute; returns its link with that node, if that has power.
+    fn open(&mut self, page: u32, near: u32) -> Option<u64> {
+        let until_ms = self.world.now_ms() + MINUTE_MS;
+        self.awake.insert(page, until_ms);
+        self.plan.insert((until_ms, Deed::Sleeps(page)));
+        self.switch(page, true);
+        let world = &mut self.world;
+        let links = world.node(page).links.clone();
+        let link = links.into_iter().find(|link| world.peer(page, *link) == Some(near));
+        let is_on = world.node(near).device.is_up();
+        link.or_else(|| is_on.then(|| world.begin_link([page, near], false, 5, 1_000_000)))
+    }
+
+    fn buy(&mut self, payer: u32, shop: u32) {
+        // Without the box the two phones scan each other.
+        if self.open(shop, BOX).is_none() | self.open(payer, BOX).is_none() {
+            self.open(payer, shop);
+        }
+        self.world.ask(shop, payer, self.dice.between(10, 300));
+        for shown in self.world.read_requests() {
+            self.world.pay(shown);
+        }
+        self.world.pass(2_000);
+    }
+
+    fn visit_box(&mut self, courier: u32) {
+        let Some(link) = self.open(courier, BOX) else { return };
+        self.world.pass(2_000);
+        for message in parcel::leave(self.answers.remove(&courier).unwrap_or_default()) {
+            self.world.transmit(courier, link, message);
+        }
+        self.world.pass(5_000);
+        let given = self.world.stage.as_mut().and_then(|stage| stage.parcel.take());
+        self.parcels.extend(given.filter(|it| !it.items.is_empty()).map(|it| (courier, it.items)));
+    }
+
+    fn visit_bank(&mut self, courier: u32) -> Result<()> {
+        self.open(courier, GATEWAY);
+        let Some(parcel) = self.parcels.remove(&courier) else { return Ok(()) };
+        for items in parcel.chunks(PUBLISH_ITEMS_MAX) {
+            self.world.command(GATEWAY, ask::Publish { items: items.to_vec() }.into(), Wish::Else);
+        }
+        // The simulator's bank takes up to a minute for a limit.
+        self.world.pass(MINUTE_MS + 5_000);
+        let gateway = &self.world.node(GATEWAY).device;
+        let engine = gateway.engine.as_ref().context("the gateway runs")?;
+        let about = About::read(engine.replica().trust(), &parcel);
+        self.answers.insert(courier, engine.answers(&about, &gateway.disk));
+        Ok(())
+    }
+
+    /// How long the payments took that were accepted before that.
+    fn waits(&self, before_ms: u64) -> Days {
+        let (truth, mut days) = (&self.world.truth, Days::default());
+        for (id, known) in &truth.payments {
+            let Some(from_ms) = known.accepted_ms.filter(|at| *at < before_ms) else { continue };
+            let minutes =
+                |at: Option<u64>| at.map_or(u64::MAX, |at| at.saturating_sub(from_ms) / MINUTE_MS);
+            let books = truth.books.first().filter(|books| books.settled.contains(id));
+            let received = books.and_then(|books| books.received.get(id));
+            days.settled_min.push(minutes(received.map(|at| (at - u64::from(START)) * 1_000)));
+            let told = self.world.stage.as_ref().zip(known.payee);
+            days.known_min.push(minutes(told.and_then(|(it, payee)| it.settled_at(id, payee))));
+        }
+        days
+    }
+}

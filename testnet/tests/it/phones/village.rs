@@ -1,0 +1,234 @@
+//! Phones at a village's box. The box has a network namespace of its own, joined by a cable with that of the phones and their bank, and
+//! the browsers count the bank's page as a public one. It needs root and `ip`, as the test of mDNS does.
+
+use super::{ask, keep, keeps_page, pay};
+use crate::accessible::Judge;
+use crate::until;
+use hundi_testnet::browser::{Driver, Window};
+use hundi_testnet::counter::{Counter, PHONE};
+use hundi_testnet::road::Road;
+use hundi_testnet::village::VillageBox;
+use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
+use serde_json::{Value, json};
+use std::fs::File;
+use std::io::{Read, Write};
+use std::net::TcpStream;
+use std::os::fd::AsFd;
+use std::process::Command;
+
+/// Two addresses of boxes, and one that is not private.
+const BOXES: [&str; 3] = ["10.77.0.1", "10.77.0.3", "192.0.2.1"];
+
+/// The namespaces of phones and of boxes; gone when dropped.
+struct Street([String; 2]);
+
+fn ip(arguments: &str) {
+    let output = Command::new("ip").args(arguments.split_whitespace()).output().unwrap();
+    let said = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "`ip {arguments}` failed; this test needs root: {said}");
+}
+
+impl Street {
+    /// Lays it, and has somebody play among the phones.
+    fn play(test: &str, play: impl FnOnce(&Self) + Send) {
+        let street = Self([0, 1].map(|side| format!("hundi-{test}-{}-{side}", std::process::id())));
+        let [phones, boxes] = &street.0;
+        street.0.iter().for_each(|name| ip(&format!("netns add {name}")));
+        ip(&format!("link add eth0 netns {phones} type veth peer name eth0 netns {boxes}"));
+        for (name, addresses) in [(phones, &["10.77.0.2", "192.0.2.2"][..]), (boxes, &BOXES)] {
+            addresses.iter().for_each(|it| ip(&format!("-n {name} address add {it}/24 dev eth0")));
+            ip(&format!("-n {name} link set lo up"));
+            ip(&format!("-n {name} link set eth0 up"));
+        }
+        street.on(0, || play(&street));
+    }
+
+    /// What is started on a thread stays in that thread's namespace.
+    fn on<T: Send>(&self, side: usize, work: impl FnOnce() -> T + Send) -> T {
+        let namespace = File::open(format!("/run/netns/{}", self.0[side])).unwrap();
+        let there = || {
+            move_into_link_name_space(namespace.as_fd(), Some(LinkNameSpaceType::Network)).unwrap();
+            work()
+        };
+        std::thread::scope(|scope| scope.spawn(there).join().unwrap())
+    }
+
+    fn at_box<T: Send>(&self, work: impl FnOnce() -> anyhow::Result<T> + Send) -> T {
+        self.on(1, work).unwrap()
+    }
+}
+
+impl Drop for Street {
+    fn drop(&mut self) {
+        for name in &self.0 {
+            let _gone = Command::new("ip").args(["netns", "delete", name]).output();
+        }
+    }
+}
+
+fn at_the_box(phone: &Window<'_>) {
+    phone.run("document.querySelector('.purse').click()").unwrap();
+    phone.press("Village box").unwrap();
+}
+
+#[test]
+fn phones_pay_through_the_box_and_a_courier_brings_the_banks_answers() {
+    Street::play("box", |street| {
+        let (bank, driver, judge) =
+            (Counter::open().unwrap(), Driver::alone().unwrap(), Judge::new());
+        let listen = "127.0.0.1:4001";
+        let mut home = street.at_box(|| VillageBox::start(&bank, BOXES[0], &["--listen", listen]));
+        let roads = [0, 1, 2].map(|_| Road::new(bank.people().unwrap()).unwrap());
+        let [ravi, asha, meena] = [0, 1, 2].map(|at| {
+            let phone = driver.open_by(PHONE, &roads[at]).unwrap();
+            bank.invite(&phone, ["Ravi's Tea", "Asha", "Meena"][at]).unwrap();
+            bank.join(&phone, |_| ()).unwrap();
+            keeps_page(&phone);
+            phone
+        });
+        let seen = |phone: &Window<'_>, text: &str, name: &str| {
+            phone.sees(text).unwrap();
+            keep(phone, name);
+            judge.look(phone, name);
+        };
+
+        // Meena hears of the box from her bank.
+        let accounts: Value = bank.client().get("/v1/accounts").unwrap();
+        let hers = accounts["accounts"].as_array().unwrap().iter().find(|it| it["name"] == "Meena");
+        let path = format!("/v1/accounts/{}/village", hers.unwrap()["account"].as_str().unwrap());
+        let _set: Value = bank.client().post(&path, &json!({ "box": home.name })).unwrap();
+        meena.run("location.reload()").unwrap();
+        seen(&meena, "There is a box in the village", "box-offered");
+        roads.iter().for_each(Road::close);
+
+        // Ravi's camera opens the link on its paper. He says no to his browser at first.
+        let (file, origin) = (bank.dir().join("box.html"), format!("http://{}", roads[0].to));
+        let paper = ["--paper", file.to_str().unwrap(), "--wifi", "<गाँव>", "--bank", &origin];
+        street.at_box(|| home.ask(&paper));
+        let paper = std::fs::read_to_string(&file).unwrap();
+        assert!(paper.contains("&lt;गाँव&gt;") && paper.matches("<svg").count() == 2);
+        let link = paper.split("class=\"link\">").nth(1).unwrap().split('<').next().unwrap();
+        ravi.go(link).unwrap();
+        seen(&ravi, "Tap Allow", "box-why");
+        ravi.answers("local-network", false).unwrap();
+        ravi.press("Use the box").unwrap();
+        seen(&ravi, "Your browser may not call the box", "box-refused");
+        assert_eq!(street.at_box(|| home.ask(&[]))["phones"], 0);
+        [&ravi, &asha, &meena].iter().for_each(|it| it.answers("local-network", true).unwrap());
+        seen(&ravi, "The box is in reach", "box-here");
+        ravi.sees("until your bank has answered: 10.").unwrap();
+        ravi.press("Back").unwrap();
+
+        // Asha hears of it from his code, and what she has paid goes through it at once.
+        let code = bank.dir().join("code.png");
+        ask(&ravi, "70", "lunch", &code);
+        pay(&asha, &code, "Pay ₹70");
+        asha.sees("it scans your screen").unwrap();
+        asha.press("Done").unwrap();
+        for phone in [&asha, &meena] {
+            phone.sees("There is a box in the village").unwrap();
+            phone.press("Look").unwrap();
+            phone.press("Use the box").unwrap();
+            phone.sees("The box is in reach").unwrap();
+        }
+        ravi.sees("from Asha").unwrap();
+        ravi.press("Next customer").unwrap();
+        asha.press("Back").unwrap();
+        seen(&asha, "At the box. You can pay", "box-home");
+        ask(&asha, "15", "eggs", &code);
+        pay(&ravi, &code, "Pay ₹15");
+        asha.sees("from Ravi's Tea").unwrap();
+        ravi.sees("You can go").unwrap();
+        ravi.press("Done").unwrap();
+
+        // Meena takes both to the bank. The box loses power before that, and again while she is away.
+        home.cut_power().unwrap();
+        meena.sees("The box is not in reach").unwrap();
+        street.at_box(|| home.power_on());
+        meena.run("document.querySelector('input[type=checkbox]').click()").unwrap();
+        meena.sees("2 payments, taken along at").unwrap();
+        home.cut_power().unwrap();
+        meena.run("location.reload()").unwrap();
+        seen(&meena, "You carry 2 payments", "box-carries");
+        roads[2].reopen();
+        meena.sees("The bank has answered 2 payments").unwrap();
+        roads[2].close();
+        street.at_box(|| home.power_on());
+        at_the_box(&meena);
+        seen(&meena, "answers brought at", "box-carried");
+        asha.sees("The bank has paid").unwrap();
+        for phone in [&ravi, &asha] {
+            phone.run("location.reload()").unwrap();
+            phone.press("All payments").unwrap();
+            phone.until(|| Ok(phone.text()?.matches("●●●").count() == 2), "both paid").unwrap();
+            phone.press("Back").unwrap();
+        }
+        assert_eq!(street.at_box(|| home.ask(&[]))["entries"], 0);
+
+        // Ravi moves his stall to a second box, which is linked with the first.
+        let other = street.at_box(|| VillageBox::start(&bank, BOXES[1], &["--peers", listen]));
+        at_the_box(&ravi);
+        ravi.press("Stop using the box").unwrap();
+        ravi.sees("a paper with two codes").unwrap();
+        // The paper of a box that was replaced is of no use.
+        for (name, said) in [
+            (home.name.replace(BOXES[0], BOXES[1]), "Another box answers here"),
+            (other.name.clone(), "The box is in reach"),
+        ] {
+            ravi.go(&format!("{origin}/?box={name}")).unwrap();
+            ravi.press("Use the box").unwrap();
+            ravi.sees(said).unwrap();
+        }
+        ravi.press("Back").unwrap();
+        ask(&ravi, "9", "chai", &code);
+        pay(&asha, &code, "Pay ₹9");
+        ravi.sees("from Asha").unwrap();
+        asha.sees("You can go").unwrap();
+    });
+}
+
+#[test]
+fn sixty_four_phones_pay_each_other_at_one_box() {
+    Street::play("crowd", |street| {
+        let (mut bank, driver) = (Counter::open().unwrap(), Driver::alone().unwrap());
+        let home = street.at_box(|| VillageBox::start(&bank, BOXES[0], &[]));
+        let page = driver.open_by(PHONE, &Road::new(bank.people().unwrap()).unwrap()).unwrap();
+        page.go(&format!("http://{}/", bank.people().unwrap())).unwrap();
+        page.answers("local-network", true).unwrap();
+        page.run(&format!("return (async () => {{ {} }})()", include_str!("crowd.js"))).unwrap();
+        for number in 0..64 {
+            let guest = json!({ "name": format!("Guest {number}"), "limit_minor": 1_000, "fund_minor": 1_000 });
+            let invited: Value = bank.client().post("/v1/invitations", &guest).unwrap();
+            let (_, secret) = invited["url"].as_str().unwrap().split_once("#join=").unwrap();
+            let digits =
+                json!({ "digits": page.run(&format!("return join('{secret}')")).unwrap() });
+            let _joined: Value = bank.client().post("/v1/invitations/confirm", &digits).unwrap();
+        }
+        page.run(&format!("return gather('{}', 'ws://{}:4250')", home.name, BOXES[0])).unwrap();
+        bank.close().unwrap();
+        assert_eq!(page.run("return trade()").unwrap(), json!(vec![2; 64]));
+        let said = street.at_box(|| home.ask(&[]));
+        // Some have asked for their next limit besides.
+        assert!(said["phones"] == 64 && said["entries"].as_u64() >= Some(64), "{said}");
+    });
+}
+
+#[test]
+fn a_box_answers_only_the_local_network_unless_told_otherwise() {
+    Street::play("callers", |street| {
+        let answers = |host: &str| {
+            let mut stream = TcpStream::connect((host, 4250)).unwrap();
+            let mut said = String::new();
+            let asked = stream.write_all(b"GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n");
+            asked.and_then(|()| stream.read_to_string(&mut said)).is_ok()
+                && said.contains("hundi box")
+        };
+        for (more, anybody) in [(&[][..], false), (&["--near-anybody"], true)] {
+            let bank = Counter::open().unwrap();
+            let home = street.at_box(|| VillageBox::start(&bank, "0.0.0.0", more));
+            assert_eq!([answers(BOXES[0]), answers(BOXES[2])], [true, anybody]);
+            let names = || street.at_box(|| home.ask(&[]))["names"].as_array().unwrap().len();
+            until("it has a name for each private address", || names() == 2);
+        }
+    });
+}
