@@ -2,6 +2,7 @@
 //! fresh network would hide that a page cannot find its payments by itself.
 
 use crate::bank::author;
+use crate::device::Store;
 use crate::world::{Over, World};
 use hundi_engine::limits::{LETTERS_TO_WHOMEVER_MAX, LINKS_MAX};
 use hundi_engine::parcel::{self, About, Parcel};
@@ -11,6 +12,7 @@ use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::Key;
 use std::ops::RangeInclusive;
+use std::path::Path;
 
 const LIMIT: u64 = 100_000;
 /// The first device is the box, so a page's number is its seed.
@@ -375,4 +377,30 @@ fn nobody_answers_a_payment_that_there_is_not() {
     let bytes = [&bytes[..35], &id.0, &bytes[67..]].concat();
     world.input(BOX, Input::Message { link, bytes });
     assert_eq!((paid, letters(&world)), (1, 2));
+}
+
+/// With `KEEP` naming a folder, the box of today is kept there.
+#[test]
+fn the_box_of_an_earlier_release_has_its_letters() {
+    let mut world = village(3);
+    world.paid(PAYER, THIRD, 200);
+    world.paid(PAYER, PAYEE, 300);
+    look(&mut world, PAYER);
+    look(&mut world, THIRD);
+    let store = &mut world.devices[BOX].store;
+    if let Some(folder) = std::env::var_os("KEEP") {
+        let kept = (store.items.values().collect::<Vec<_>>(), &store.state);
+        std::fs::write(Path::new(&folder).join("box"), borsh::to_vec(&kept).unwrap()).unwrap();
+    }
+    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../../testnet/released/2026-12-26/box");
+    let (items, state): (Vec<Vec<u8>>, _) =
+        borsh::from_slice(&std::fs::read(file).unwrap()).unwrap();
+    let mut world = village(3);
+    let keyed = |item: Vec<u8>| (Key::of(&Item::decode(&world.bank.id(), &item).unwrap()), item);
+    world.devices[BOX].store = Store { items: items.into_iter().map(keyed).collect(), state };
+    world.crash(BOX);
+    assert_eq!(world.devices[BOX].engine.letters_waiting(), 1);
+    let parcel = carry(&mut world, PAYEE, Vec::new());
+    assert_eq!(world.history(PAYEE)[0].sum.minor(), 300);
+    assert_eq!((parcel.payments, kinds(&world, &parcel.items)[1]), (2, 1));
 }

@@ -7,6 +7,8 @@ use crate::until;
 use hundi_testnet::browser::{Driver, Window};
 use hundi_testnet::counter::{Counter, PHONE};
 use hundi_testnet::road::Road;
+use hundi_testnet::town::paths::Binaries;
+use hundi_testnet::town::process::run_json;
 use hundi_testnet::village::VillageBox;
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 use serde_json::{Value, json};
@@ -95,8 +97,9 @@ fn phones_pay_through_the_box_and_a_courier_brings_the_banks_answers() {
         // Meena hears of the box from her bank.
         let accounts: Value = bank.client().get("/v1/accounts").unwrap();
         let hers = accounts["accounts"].as_array().unwrap().iter().find(|it| it["name"] == "Meena");
-        let path = format!("/v1/accounts/{}/village", hers.unwrap()["account"].as_str().unwrap());
-        let _set: Value = bank.client().post(&path, &json!({ "box": home.name })).unwrap();
+        let village = ["village", hers.unwrap()["account"].as_str().unwrap(), "--box", &home.name];
+        let gateway = Binaries::find().unwrap().gateway;
+        let _set: Value = run_json(&gateway, &bank.dir().join("bank"), &village).unwrap();
         meena.run("location.reload()").unwrap();
         seen(&meena, "There is a box in the village", "box-offered");
         roads.iter().for_each(Road::close);
