@@ -36,7 +36,7 @@ export function Detail({ payment: before, list, own, balance, isAway, isNear, is
   const time = `${day(payment.time)}, ${clock(payment.time)}`;
   const parties = `${money(minor, currency)} ${say(direction === "in" ? "from" : "to", { name: called(payment) })}`;
   if (waits || given) {
-    const how = ended ? "show-refusal" : direction === "out" ? "show-payee" : "show-payer";
+    const how = ended ? "show-refusal" : waits && isNear ? "show-near" : direction === "out" ? "show-payee" : "show-payer";
     // The sale that this was held up for is still open.
     const sale = again && openSale();
     const done = () => {

@@ -5,11 +5,35 @@ import { Bar, Dock, Row, Small } from "/page/parts.js";
 import { dayOf, findable, sureness, takings } from "/page/payment.js";
 import { day, money, say } from "/page/words.js";
 
-/** Rows of the list that are drawn at first, and then each time that somebody has scrolled to their end. */
-const ROWS = 30;
+/** Rows that are drawn at first; and then at a time, while their end is near: a cheap phone draws so many between two frames. */
+const [ROWS, MORE] = [20, 2];
 
 /** More rows cost nothing for those that are there. */
 const Line = ({ payment, go }) => useMemo(() => html`<li><${Row} payment=${payment} go=${go} /></li>`, [payment]);
+
+function total(rows) {
+  const out = rows.filter((it) => it.direction === "out" && it.kind === "payment" && !sureness(it).ended);
+  const sums = { ...takings(rows), paid: out.reduce((sum, it) => sum + it.amount_minor - it.returned_minor, 0) };
+  const said = ["settled", "waits", "disputed", "paid"].filter((kind) => sums[kind] > 0);
+  return said.map((kind) => say(`day-${kind}`, { sum: money(sums[kind], rows[0].currency) })).join(" · ");
+}
+
+/** Nothing of a day is drawn anew while nothing has changed. Its sum is of all its rows, drawn or not. */
+function Day({ rows, shown, go }) {
+  const head = useMemo(() => html`<h2><b>${day(rows[0].time)}</b><span>${total(rows)}</span></h2>`, [rows]);
+  return useMemo(() => html`${head}<ul>${rows.slice(0, shown).map((it) => html`<${Line} key=${it.id ?? it.ref} payment=${it} go=${go} />`)}</ul>`, [rows, shown]);
+}
+
+/** The `rows` of each day, and `at` which one of all it begins. */
+function byDay(payments) {
+  const days = [];
+  for (const [at, payment] of payments.entries()) {
+    const begins = dayOf(payment.time);
+    if (days.at(-1)?.begins !== begins) days.push({ begins, at, rows: [] });
+    days.at(-1).rows.push(payment);
+  }
+  return days;
+}
 
 /** Everything, newest first, a heading for each day with what came in. */
 export function History({ own, list: all, go }) {
@@ -18,30 +42,12 @@ export function History({ own, list: all, go }) {
   const found = useMemo(() => (wanted.trim() ? all.filter((it) => findable(it).includes(wanted.trim().toLowerCase())) : all), [all, wanted]);
   const last = useRef(null);
   useEffect(() => {
-    const watcher = new IntersectionObserver((seen) => seen.at(-1).isIntersecting && most < found.length && setMost(most + ROWS), { rootMargin: "200%" });
+    const watcher = new IntersectionObserver((seen) => seen.at(-1).isIntersecting && most < found.length && setMost(most + MORE), { rootMargin: "600%" });
     watcher.observe(last.current);
     return () => watcher.disconnect();
   }, [most, found.length]);
-  const total = (rows) => {
-    const out = rows.filter((it) => it.direction === "out" && it.kind === "payment" && !sureness(it).ended);
-    const sums = { ...takings(rows), paid: out.reduce((sum, it) => sum + it.amount_minor - it.returned_minor, 0) };
-    const said = ["settled", "waits", "disputed", "paid"].filter((kind) => sums[kind] > 0);
-    return said.map((kind) => say(`day-${kind}`, { sum: money(sums[kind], rows[0].currency) })).join(" · ");
-  };
-  // Nothing is drawn anew while nothing has changed; a day's sum is of all its rows, drawn or not.
-  const list = useMemo(() => {
-    const days = [];
-    for (const [at, payment] of found.entries()) {
-      const begins = dayOf(payment.time);
-      if (days.at(-1)?.begins !== begins) {
-        if (at >= most) break;
-        days.push({ begins, at, rows: [] });
-      }
-      days.at(-1).rows.push(payment);
-    }
-    return days.map(({ at, rows }) => html`<h2><b>${day(rows[0].time)}</b><span>${total(rows)}</span></h2>
-      <ul>${rows.slice(0, most - at).map((it) => html`<${Line} key=${it.id ?? it.ref} payment=${it} go=${go} />`)}</ul>`);
-  }, [found, most]);
+  const days = useMemo(() => byDay(found), [found]);
+  const list = days.filter(({ at }) => at < most).map(({ at, rows }) => html`<${Day} rows=${rows} shown=${Math.min(rows.length, most - at)} go=${go} />`);
   return html`<section class="screen">
     <${Bar} title=${say("history")}>${own && html`<button class="text" onClick=${() => go("Account")}>${say("account")}</button>`}</${Bar}>
     <div class="list">${list}<div ref=${last}></div></div>

@@ -99,7 +99,7 @@ export function Village({ own, balance, scanned, offered, go }) {
   if (used().length === 0) return screen(html`<p class="lead">${say("box-why")}</p><p>${say("box-none")}</p>`, scan);
   const isHere = own.boxes.length > 0;
   const state = isHere ? "here" : answer === "denied" ? "refused" : own.replaced.length > 0 ? "other" : answer === "prompt" ? "asks" : "away";
-  const leave = (name) => html`<button class="text" onClick=${() => choose(name, false).then(() => go("Village"))}>${say("box-leave", { host: host(name) })}</button>`;
+  const leave = (name) => html`<button class="text" onClick=${() => choose(name, false).then(() => go("Village"))}>${say(own.replaced.includes(name) ? "box-forget" : "box-leave", { host: host(name) })}</button>`;
   return screen(html`<div class="steps" role="status"><p class="lead"><${Icon} name=${isHere ? "box" : "off"} />${say(`box-${state}`)}</p><p class="small">${say(`box-${state}-why`)}</p></div>
     <p>${balance.expiry ? say("box-lasts", { count: balance.payments_left, day: weekday(balance.expiry) }) : say("box-waits")}</p>
     <${Carrying} trips=${own.trips} /><div class="links">${used().map(leave)}</div>`, state === "other" && scan);

@@ -2,7 +2,7 @@
 // Nothing is lost with them: the box gives the same parcel again until it has the answers.
 
 /** So often a parcel is taken anew at a box; and so long a bank that took none is left alone. Milliseconds. */
-const [TAKE_EVERY, TRY_AGAIN] = [15_000, 30_000];
+const [TAKE_EVERY, TRY_AGAIN] = [4000, 30_000];
 /** A parcel that is the same as the last one costs no data again for so long, milliseconds. */
 const SAME_AGAIN = 30 * 60_000;
 /** So many trips are remembered. */
@@ -50,10 +50,11 @@ async function visit(box, exchange) {
     await note({ trips: step(box, "handed", "brought") });
     await remove(`${box}.answers`);
   }
-  if (parcel.length === 0 || (log.last === (await mark(parcel)) && Math.abs(Date.now() - log.lastAt) < SAME_AGAIN)) return;
-  await write(`${box}.parcel`, parcel);
+  const [fresh, held] = [await mark(parcel), await mark(await (await read(`${box}.parcel`)).arrayBuffer())];
+  if (parcel.length === 0 || fresh === held || (fresh === log.last && Math.abs(Date.now() - log.lastAt) < SAME_AGAIN)) return;
   const others = trips().filter((it) => it.box !== box || it.handed);
   await note({ trips: payments > 0 ? [{ box, payments, taken: now() }, ...others].slice(0, TRIPS_MAX) : others });
+  await write(`${box}.parcel`, parcel);
 }
 
 async function bring(box, handIn) {

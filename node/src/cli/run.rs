@@ -3,7 +3,7 @@
 use anyhow::Context;
 use hundi_engine::limits::LINKS_MAX;
 use hundi_node::api;
-use hundi_node::command_line::{EVERYBODY, Failure, NetworkArgs, Report};
+use hundi_node::command_line::{EVERYBODY, Failure, NetworkArgs, Report, tell};
 use hundi_node::daemon::{Config, Daemon, StartError};
 use hundi_node::device;
 use hundi_node::home::Home;
@@ -100,9 +100,10 @@ async fn open_for_phones(address: SocketAddr) -> Result<TcpListener, Failure> {
         tracing::warn!("phones call port {}: pass that on to {address}", near::PORT);
     }
     let listener = TcpListener::bind(address).await;
-    let why = "is it an address of this machine, and does no other box run here?";
-    let listener = listener.with_context(|| format!("cannot answer phones at {address}: {why}"));
-    listener.map_err(Failure::lacks)
+    let listener = listener.with_context(|| format!("choose another --near than {address}"));
+    let listener = listener.map_err(Failure::lacks)?;
+    tell(format_args!("a box at {address}: `hundi box` says its name, and prints its paper"));
+    Ok(listener)
 }
 
 /// The daemon ended of itself: only a failed store does that.

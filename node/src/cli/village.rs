@@ -14,6 +14,8 @@ use serde_json::json;
 use std::path::{Path, PathBuf};
 
 const PAPER: &str = include_str!("box.html");
+/// Characters of the shortest password that a Wi-Fi can have.
+const PASSWORD_MIN: usize = 8;
 
 /// What `box` takes.
 #[derive(Debug, clap::Args)]
@@ -40,17 +42,26 @@ pub(super) fn execute(client: &Client, args: &BoxArgs) -> Result<Report, Failure
     let mut near = status.near.ok_or_else(|| {
         Failure::refused(anyhow!("this device is no box: start it with `hundi run --near 0.0.0.0`"))
     })?;
+    let mut shown = String::new();
     if let Some(host) = &args.address {
         let author: AuthorId = status.author.unwrap_or_default().parse().map_err(Failure::lacks)?;
-        near.names = vec![BoxName::new(host, &author).map_err(Failure::usage)?.to_string()];
+        let name = BoxName::new(host, &author).map_err(Failure::usage)?.to_string();
+        if !near.names.contains(&name) {
+            shown += &paragraph(
+                "note      ",
+                &format!("{host} is none of its addresses now: try the paper with a phone"),
+            );
+        }
+        near.names = vec![name];
     }
-    let mut shown: String = near.names.iter().map(|name| format!("box       {name}\n")).collect();
+    shown.extend(near.names.iter().map(|name| format!("box       {name}\n")));
     if near.names.is_empty() {
         shown +=
             &paragraph("box       ", "has no address on a local network yet: is its Wi-Fi on?");
     }
     shown += &format!(
-        "phones    {} here now\nwaiting   {} for the bank, {} for their payees\n",
+        "phones    {} here now\nentries   {} wait for the bank\n\
+         letters   {} that no phone has come for\n",
         near.phones, status.entries, near.letters
     );
     if let Some(file) = &args.paper {
@@ -71,6 +82,16 @@ pub(super) fn execute(client: &Client, args: &BoxArgs) -> Result<Report, Failure
 fn write_paper(file: &Path, name: &BoxName, args: &BoxArgs) -> Result<(), Failure> {
     let [wifi, password, bank] =
         [&args.wifi, &args.password, &args.bank].map(|it| it.as_deref().unwrap_or_default());
+    if (1..PASSWORD_MIN).contains(&password.len()) {
+        let short =
+            format!("a Wi-Fi's password has {PASSWORD_MIN} characters or more: type all of it");
+        return Err(Failure::usage(anyhow!(short)));
+    }
+    if file.extension().is_some_and(|it| it.eq_ignore_ascii_case("pdf")) {
+        return Err(Failure::usage(anyhow!(
+            "the paper is a page: name it box.html, and print it from a browser"
+        )));
+    }
     let origin = address(bank)?;
     let url = format!("{origin}/?{}", name.hint());
     let code = |text: &str| {

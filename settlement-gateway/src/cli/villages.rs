@@ -11,7 +11,7 @@ use serde_json::{Map, json};
 
 #[derive(Debug, Args)]
 pub(crate) struct VillageArgs {
-    /// The numbers of the accounts. With nothing else, the command shows what holds for them.
+    /// The numbers of the accounts. With nothing else, the command shows what is set for them.
     #[arg(required = true, value_name = "ACCOUNT")]
     accounts: Vec<CustomerId>,
     /// Tell their phones of this box: its name, as `hundi box` prints it.
@@ -54,7 +54,7 @@ pub(super) fn execute(client: &Client, args: &VillageArgs) -> Result<Report, Fai
         all.insert(account, json!(village));
     }
     if changes {
-        shown += "Payments and days hold from each phone's next renewal on.\n";
+        shown += "Payments and days hold from each phone's next renewal, within about a day.\n";
     }
     Ok(Report::new(shown, json!({ "accounts": all })))
 }

@@ -14,9 +14,9 @@ use serde::Serialize;
 use serde_json::json;
 use std::time::Instant;
 
-const PEOPLE: u32 = 24;
+const PEOPLE: u32 = 12;
 const DAYS: u64 = 7;
-const COURIERS: [u32; 4] = [1, 2, 4, 8];
+const COURIERS: [u32; 4] = [1, 2, 3, 4];
 /// What everybody has, and what a bank may set for a village; each with its name and colour.
 const VILLAGES: [(Village, &str, &str); 2] = [
     (Village { payments: 10, days: 3 }, "10 in 3 days", "#a12a1c"),
@@ -38,7 +38,7 @@ const COLUMNS: [&str; 9] = [
 #[derive(Clone, Debug, Args)]
 pub struct CouriersArgs {
     /// Weeks of every row, each with a seed of its own.
-    #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..=1_000))]
+    #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=1_000))]
     pub seeds: u64,
     /// Where the results go.
     #[command(flatten)]

@@ -86,7 +86,10 @@ impl World {
     /// Hands over everything that a gateway's node holds.
     pub(super) fn rescan(&mut self, site: u32) {
         self.look_at_everything(site);
-        self.schedule.after(RESCAN_MS, Event::Rescan { site });
+        // A village with a box lives for weeks, and its bank never fails: it misses nothing.
+        if self.scenario.ways.village.is_none() {
+            self.schedule.after(RESCAN_MS, Event::Rescan { site });
+        }
     }
 
     pub(super) fn look_at_everything(&mut self, site: u32) {

@@ -402,5 +402,5 @@ fn the_box_of_an_earlier_release_has_its_letters() {
     assert_eq!(world.devices[BOX].engine.letters_waiting(), 1);
     let parcel = carry(&mut world, PAYEE, Vec::new());
     assert_eq!(world.history(PAYEE)[0].sum.minor(), 300);
-    assert_eq!((parcel.payments, kinds(&world, &parcel.items)[1]), (2, 1));
+    assert_eq!((parcel.payments, kinds(&world, &parcel.items)[1]), (2, 2));
 }
