@@ -39,13 +39,30 @@ pub fn make(dir: &Path) -> Result<()> {
     let shared = WALLET.files().into_iter();
     let own = OWN.iter().copied().chain([("hundi.wasm", code.as_slice())]);
     for (name, bytes) in shared.chain(own) {
-        write(&fresh.join(name), bytes)?;
+        let script = str::from_utf8(bytes).ok().filter(|_| name.ends_with(".js")).map(bare);
+        write(&fresh.join(name), script.as_ref().map_or(bytes, String::as_bytes))?;
     }
     // Whoever looks finds an old page or a new one, whole.
     if dir.exists() {
         fs::remove_dir_all(dir).with_context(|| format!("cannot replace {}", dir.display()))?;
     }
     fs::rename(&fresh, dir).with_context(|| format!("cannot write {}", dir.display()))
+}
+
+/// A script without its indentation and its lines of comment, which are a fifth of what a phone loads of it. Lines keep their numbers,
+/// and licences (`/*!`) stay.
+fn bare(script: &str) -> String {
+    let mut is_inside = false;
+    let line = |line: &str| {
+        let mut code = line.trim_start();
+        let begins = code.starts_with("/*") && !code.starts_with("/*!");
+        if is_inside || begins {
+            let behind = code.split_once("*/").map(|(_, behind)| behind);
+            (is_inside, code) = (behind.is_none(), behind.unwrap_or_default());
+        }
+        format!("{}\n", if code.starts_with("//") { "" } else { code })
+    };
+    script.lines().map(line).collect()
 }
 
 fn write(path: &Path, bytes: &[u8]) -> Result<()> {
@@ -67,7 +84,7 @@ fn compile(target: &Path) -> Result<PathBuf> {
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let mut command = Command::new(&cargo);
     command.args([
-        "build",
+        "rustc",
         "--profile",
         "page",
         "--target",
@@ -79,7 +96,10 @@ fn compile(target: &Path) -> Result<PathBuf> {
     command
         .arg("--manifest-path")
         .arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../Cargo.toml"));
-    command.arg("--target-dir").arg(target).stdin(Stdio::null()).stdout(Stdio::null());
+    command.arg("--target-dir").arg(target);
+    // The linker leaves room in every address otherwise.
+    command.args(["--crate-type", "cdylib", "--", "-Clink-arg=--compress-relocations"]);
+    command.stdin(Stdio::null()).stdout(Stdio::null());
     let status = command.status().with_context(|| format!("cannot start {}", cargo.display()))?;
     if !status.success() {
         bail!(
@@ -89,4 +109,15 @@ fn compile(target: &Path) -> Result<PathBuf> {
     let code = target.join(TARGET).join("page/hundi_browser.wasm");
     ensure!(code.is_file(), "{} is missing", code.display());
     Ok(code)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::bare;
+
+    #[test]
+    fn a_script_loses_its_comments_and_no_code() {
+        let script = "/*! MIT */\n// a\n  /**\n   * b\n   */\n  go(\"//x\"); // c\n/* d */ stay();";
+        assert_eq!(bare(script), "/*! MIT */\n\n\n\n\ngo(\"//x\"); // c\n stay();\n");
+    }
 }
