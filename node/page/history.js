@@ -5,8 +5,8 @@ import { Bar, Dock, Row, Small } from "/page/parts.js";
 import { dayOf, findable, sureness, takings } from "/page/payment.js";
 import { day, money, say } from "/page/words.js";
 
-/** Rows that are drawn at first; and then at a time, while their end is near: a cheap phone draws so many between two frames. */
-const [ROWS, MORE] = [20, 2];
+/** Rows that are drawn at once while somebody looks at their end; and while that is only near: a cheap phone draws so many between two frames. */
+const [ROWS, MORE] = [30, 2];
 
 /** More rows cost nothing for those that are there. */
 const Line = ({ payment, go }) => useMemo(() => html`<li><${Row} payment=${payment} go=${go} /></li>`, [payment]);
@@ -42,7 +42,8 @@ export function History({ own, list: all, go }) {
   const found = useMemo(() => (wanted.trim() ? all.filter((it) => findable(it).includes(wanted.trim().toLowerCase())) : all), [all, wanted]);
   const last = useRef(null);
   useEffect(() => {
-    const watcher = new IntersectionObserver((seen) => seen.at(-1).isIntersecting && most < found.length && setMost(most + MORE), { rootMargin: "600%" });
+    const grow = ({ isIntersecting, boundingClientRect: { top } }) => isIntersecting && most < found.length && setMost(most + (top < innerHeight ? ROWS : MORE));
+    const watcher = new IntersectionObserver((seen) => grow(seen.at(-1)), { rootMargin: "600%" });
     watcher.observe(last.current);
     return () => watcher.disconnect();
   }, [most, found.length]);
