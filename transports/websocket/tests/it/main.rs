@@ -99,7 +99,13 @@ impl Rig for SocketRig {
 
     /// The window, the system's sockets on both sides of the proxy, and the events that wait for the driver.
     fn backlog_bytes_max() -> usize {
-        32 * 1024 * 1024
+        // The system lets each buffer grow up to the last of these numbers.
+        let most = |buffer: &str| -> usize {
+            let sizes =
+                std::fs::read_to_string(format!("/proc/sys/net/ipv4/tcp_{buffer}")).unwrap();
+            sizes.split_whitespace().last().unwrap().parse().unwrap()
+        };
+        2 * (most("rmem") + most("wmem")) + 12 * 1024 * 1024
     }
 }
 
