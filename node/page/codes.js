@@ -138,7 +138,7 @@ export function Scanner({ read, begin, scanned, start, links, children }) {
   const file = html`<label class="button text">${say("picture")}<input type="file" accept="image/*" onChange=${picture} /></label>`;
   return html`<div class="middle"><div class="finder" hidden=${!on}><video ref=${video} playsinline muted></video></div>
       ${problem ? html`<${Problem} text=${problem} />` : camera && html`<p class="soft" role="status">${camera}</p>`}
-      <label class="small">${say("paste")}<textarea rows="1" spellcheck="false" autocapitalize="off" onInput=${paste}></textarea></label>
-      <div class="links">${links}${file}</div></div>
+      <label class="small">${say("paste")}<textarea rows="1" spellcheck="false" autocapitalize="off" onInput=${paste}></textarea></label></div>
+    <div class="links">${links}${file}</div>
     <${Dock}>${children}${on ? html`<${Gap} />` : html`<button class="do" onClick=${scan}><${Icon} name="scan" />${begin}</button>`}</${Dock}>`;
 }

@@ -21,6 +21,18 @@ pub const INSECURE: &str = "pay.example";
 /// How elements are named in the protocol.
 const ELEMENT: &str = "element-6066-11e4-a52e-4f735466cecf";
 
+/// Aims at an element. The driver finds its place first and taps later: if the page has moved meanwhile, the tap reaches nothing.
+const AIM: &str = "const [element] = arguments;
+    if (!('aim' in window)) addEventListener('click', (tap) => {
+        if (!window.aim || !tap.isTrusted) return;
+        if (tap.composedPath().includes(window.aim)) return void (window.aim = null);
+        tap.preventDefault();
+        tap.stopImmediatePropagation();
+    }, true);
+    window.aim = element.disabled ? null : element";
+/// Whether the tap has reached it. A page that it has led to knows of no aim.
+const HAS_HIT: &str = "const hit = !window.aim; if (!hit) window.aim = null; return hit";
+
 /// The browser's driver, one process for everybody here who uses it at the time.
 #[derive(Debug)]
 pub struct Driver {
@@ -264,7 +276,14 @@ impl Window<'_> {
         let path = format!(
             "//button[normalize-space(.) = {what} or string-length({what}) > 1 and contains(normalize-space(.), {what})]"
         );
-        self.act("xpath", &path, "click", &json!({}))
+        self.act("xpath", &path, |element| {
+            let aim = json!({ "script": AIM, "args": [{ ELEMENT: element }] });
+            self.ask("/execute/sync", Some(&aim))?;
+            let tapped = self.ask(&format!("/element/{element}/click"), Some(&json!({})));
+            // Only a page that is being left cannot say it.
+            let has_hit = self.run(HAS_HIT).map_or(true, |hit| hit != false);
+            tapped.map(|_| has_hit)
+        })
     }
 
     /// Types into what a selector finds.
@@ -272,17 +291,17 @@ impl Window<'_> {
     /// # Errors
     /// When there is nothing.
     pub fn write(&self, selector: &str, text: &str) -> Result<()> {
-        self.act("css selector", selector, "value", &json!({ "text": text }))
+        self.act("css selector", selector, |element| {
+            let typed = json!({ "text": text });
+            self.ask(&format!("/element/{element}/value"), Some(&typed)).map(|_| true)
+        })
     }
 
-    /// Does something to an element, and again if the page has put another one in its place meanwhile.
-    fn act(&self, using: &str, what: &str, how: &str, parts: &Value) -> Result<()> {
-        let act = || {
-            let element = self.find(using, what)?;
-            match self.ask(&format!("/element/{element}/{how}"), Some(parts)) {
-                Err(error) if is_gone(&error) => Ok(false),
-                done => done.map(|_| true),
-            }
+    /// Does something to an element, and again if the page has moved it or put another one in its place meanwhile.
+    fn act(&self, using: &str, what: &str, how: impl Fn(&str) -> Result<bool>) -> Result<()> {
+        let act = || match how(&self.find(using, what)?) {
+            Err(error) if is_gone(&error) => Ok(false),
+            done => done,
         };
         self.until(act, what)
     }

@@ -98,14 +98,8 @@ fn the_list_has_all_payments_of_the_account_however_many() {
         );
     }
     shop.run("location.reload()").unwrap();
-    // The first screen is drawn anew while so many arrive, and a tap may miss.
-    let open_list = || {
-        let is_open = "[...document.querySelectorAll('button')].find((it) => it.textContent === 'All payments')?.click();
-            return Boolean(document.querySelector('.list'))";
-        shop.until(|| Ok(shop.run(is_open)? == true), "the list").unwrap();
-    };
     shop.sees("You have ₹9,100").unwrap();
-    open_list();
+    shop.press("All payments").unwrap();
     let rows = || {
         shop.run("scrollTo(0, document.documentElement.scrollHeight); return document.querySelectorAll('.list li').length")
     };
@@ -125,7 +119,7 @@ fn the_list_has_all_payments_of_the_account_however_many() {
     assert_eq!(shop.run(&give_back).unwrap(), 200);
     shop.run("location.reload()").unwrap();
     shop.sees("You have ₹8,600").unwrap();
-    open_list();
+    shop.press("All payments").unwrap();
     shop.write("input[type=search]", "2000").unwrap();
     shop.sees("₹1,500 received").unwrap();
     shop.press("₹2,000").unwrap();
