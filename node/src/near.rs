@@ -1,6 +1,9 @@
 //! The pages of phones: they come to a gateway, and to a village's box, by a WebSocket.
 
+mod board;
+
 use crate::daemon::Daemon;
+use crate::home::HomeError;
 use crate::serve;
 use axum::Router;
 use axum::extract::State;
@@ -8,17 +11,26 @@ use axum::extract::ws::{Message, WebSocket, WebSocketUpgrade};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use board::Files;
 use futures::{Sink, SinkExt, Stream, StreamExt};
+use hundi_engine::board::{Board, MESSAGE_BYTES_MAX, Question};
+use hundi_ledger::codec;
 pub use hundi_service::near::{BoxName, BoxNameError, PORT, is_near};
 use hundi_transport_websocket::SOCKET_BYTES_MAX;
 use std::future::ready;
 use std::net::{IpAddr, SocketAddr};
-use std::sync::Arc;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
+use tokio::task::spawn_blocking;
+use tokio::time::timeout;
 
 /// Pages that are connected at once: some more than the node serves, which says who goes for a newcomer.
 const SOCKETS_MAX: usize = 320;
+/// Pages that are at the board at once, and for how long each one.
+const VISITS: (usize, Duration) = (64, Duration::from_secs(30));
 /// For whoever types the address of a box into a browser.
 const GREETING: &str =
     "This is a hundi box, and it works. Scan the second code on its paper with your wallet.\n";
@@ -64,15 +76,50 @@ fn frames(socket: WebSocket) -> impl Stream<Item = Vec<u8>> + Sink<Vec<u8>> + Un
     )
 }
 
-/// Answers pages as a box: those on the local network, or `anybody`.
+/// Answers one page's questions at the board. It ends with the first that is none, or that the disk does not take.
+async fn visit(socket: WebSocket, board: Arc<Mutex<Files>>) -> Option<()> {
+    let mut frames = frames(socket);
+    loop {
+        let (asked, board) = (frames.next().await?, Arc::clone(&board));
+        let answer = spawn_blocking(move || {
+            let question = Question::decode(&asked).ok()?;
+            let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
+            let mut board = board.lock().unwrap_or_else(PoisonError::into_inner);
+            board.clear(now);
+            let failed = |error: &HomeError| tracing::warn!(%error, "a group's parcel is not kept");
+            board.answer(&question, now).inspect_err(failed).ok()
+        });
+        frames.send(codec::encode(&answer.await.ok()??)).await.ok()?;
+    }
+}
+
+/// Answers pages as a box: those on the local network, or `anybody`. The parcels of their groups are kept in the folder `groups`.
 ///
 /// # Errors
 /// As [`serve::serve`].
-pub async fn serve(listener: TcpListener, daemon: Daemon, anybody: bool) -> std::io::Result<()> {
+pub async fn serve(
+    listener: TcpListener,
+    daemon: Daemon,
+    groups: PathBuf,
+    anybody: bool,
+) -> std::io::Result<()> {
+    let board = Arc::new(Mutex::new(spawn_blocking(|| Files::open(groups)).await?));
+    let places = Arc::new(Semaphore::new(VISITS.0));
+    let at_board = async move |upgrade: WebSocketUpgrade| {
+        let Ok(place) = places.try_acquire_owned() else {
+            return StatusCode::SERVICE_UNAVAILABLE.into_response();
+        };
+        let upgrade = upgrade.max_message_size(MESSAGE_BYTES_MAX).max_frame_size(MESSAGE_BYTES_MAX);
+        upgrade.on_upgrade(move |socket| async move {
+            let _place = place;
+            let _ended = timeout(VISITS.1, visit(socket, board)).await;
+        })
+    };
     let link = async |State(door): State<Door>, upgrade: WebSocketUpgrade| {
         door.carry(upgrade).unwrap_or_else(|| StatusCode::SERVICE_UNAVAILABLE.into_response())
     };
     let routes = Router::new().route("/", get(GREETING)).route("/v1/link", get(link));
+    let routes = routes.route("/v1/groups", get(at_board));
     let admits = if anybody { |_| true } else { is_near };
     serve::serve_only(listener, routes.with_state(Door::new(daemon)), admits).await
 }

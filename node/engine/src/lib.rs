@@ -10,6 +10,7 @@
 extern crate alloc;
 
 pub mod ask;
+pub mod board;
 mod config;
 mod engine;
 mod error;

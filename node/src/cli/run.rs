@@ -82,7 +82,7 @@ async fn serve(home: &Home, args: RunArgs) -> Result<Report, Failure> {
         api::serve(listener, daemon.clone(), network.id(), identity, token, framed_by.as_deref());
     let phones = async {
         let Some(listener) = phones else { return std::future::pending().await };
-        near::serve(listener, daemon.clone(), near_anybody).await
+        near::serve(listener, daemon.clone(), home.dir().join("groups"), near_anybody).await
     };
     let outcome = tokio::select! {
         served = phones => served.context("phones are not answered any more").map_err(Failure::lacks),

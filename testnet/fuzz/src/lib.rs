@@ -6,6 +6,7 @@
 //! the corpus without it. The target `canary` must fail, to show that the net catches.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod board;
 mod engine;
 mod links;
 mod meeting;
@@ -36,6 +37,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("replica", replica::replica),
     ("session", session::session),
     ("engine", engine::engine),
+    ("board", board::board),
     ("frame", links::frame),
     ("signal", links::signal),
     ("container", links::container),

@@ -53,6 +53,7 @@ pub fn seeds() -> Vec<(&'static str, Vec<Vec<u8>>)> {
         ("replica", actions),
         ("session", session::sessions()),
         ("engine", crate::engine::seeds()),
+        ("board", crate::board::seeds()),
         ("frame", vec![frames(), frames()[..20].to_vec()]),
         ("signal", signals()),
         ("container", containers(&items)),

@@ -1,0 +1,29 @@
+//! What anybody on a box's Wi-Fi can say at its board for groups.
+
+use hundi_engine::board::{Board, InMemory, Label, Parcel, Question, Sender, covers};
+use hundi_ledger::codec::encode;
+use hundi_ledger::id::SealingKey;
+use hundi_ledger::sign::SecretKey;
+
+fn question(member: u8) -> Question {
+    let key = SecretKey::from_seed(&[member; 32]);
+    let sender = Sender { key: key.public(), sealing: SealingKey([member; 32]) };
+    let has = Label { group: [7; 16], sender, seen: [(sender.id(), 2)].into(), roster: 1 };
+    let parcel = Some(Parcel::new(has.clone(), vec![1; 8], &key));
+    Question { has, skips: [([3; 6], 4)].into(), parcel }
+}
+
+pub(crate) fn seeds() -> Vec<Vec<u8>> {
+    vec![encode(&Question { parcel: None, ..question(2) })]
+}
+
+/// A question has one spelling and, repeated, the same answer. It gets only news, and takes nobody else's parcel away.
+pub(crate) fn board(bytes: &[u8]) {
+    let Ok(asked) = Question::decode(bytes) else { return };
+    assert_eq!(encode(&asked), bytes);
+    let (mut board, first) = (InMemory::default(), question(1));
+    let [Ok(_), Ok(answer), Ok(again)] = [&first, &asked, &asked].map(|it| board.answer(it, 0));
+    assert_eq!(answer, again);
+    assert!(answer.parcel.is_none_or(|it| !covers(&asked.has.seen, &it.label.seen)));
+    assert!(board.0.values().any(|(_, it)| Some(it) == first.parcel.as_ref()));
+}
