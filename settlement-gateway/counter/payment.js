@@ -44,7 +44,7 @@ function Known({ payment, accounts, deed }) {
   return html`<${Screen} title=${say(isReceived ? "received" : "paid")} back="#/moved"><${Deal} how=${say(isReceived ? "from" : "pay-done-to")} name=${name} minor=${amount} currency=${currency} memo=${memo} />
     <p class="soft middle">${day(at)}, ${clock(at)}</p>
     ${returned > 0 && html`<p class="soft middle">${say(returned === amount ? "returned-all" : "returned", { sum: money(returned, currency) })}</p>`}
-    ${isReceived && returned < amount && html`<${Back} payment=${payment} name=${name} deed=${deed} />`}</${Screen}>`;
+    ${isReceived && returned < amount && !payment.is_shared && html`<${Back} payment=${payment} name=${name} deed=${deed} />`}</${Screen}>`;
 }
 
 export function Payment({ id }) {

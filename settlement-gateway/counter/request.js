@@ -10,7 +10,7 @@ import { day, money, say, told } from "/counter/words.js";
 
 function Open({ request, deed }) {
   const [problem, setProblem] = useState("");
-  const { id, incoming, name, is_shop: isShop, currency, amount_minor: minor, memo, expires } = request;
+  const { id, incoming, name, is_shop: isShop, currency, amount_minor: minor, memo, expires, hold } = request;
   const path = `/v1/requests/${id}`;
   const end = async (how) => {
     setProblem("");
@@ -21,11 +21,12 @@ function Open({ request, deed }) {
       setProblem(told(refused));
     }
   };
+  const shared = say("share-held", { day: day(expires) });
   const deal = { how: say(incoming ? "asks-you" : "you-asked"), name, isShop, minor, currency, memo };
-  if (deed.done) return html`<${Done} deed=${deed} title=${say("pay-done")} text=${say("pay-done-why")} ...${deal} how=${say("pay-done-to")} />`;
+  if (deed.done) return html`<${Done} deed=${deed} title=${say(hold ? "share-done" : "pay-done")} text=${hold ? shared : say("pay-done-why")} ...${deal} how=${say("pay-done-to")} />`;
   if (deed.isUnclear) return html`<${Unclear} deed=${deed} text=${say("pay-unclear")} ...${deal} how=${say("pay-to")} />`;
   return html`<${Screen} title=${say(incoming ? "request" : "own-request")}><${Deal} ...${deal} />
-    <p class="soft middle">${say("until", { day: day(expires) })}</p><${Problem} text=${problem || deed.problem} />
+    <p class="soft middle">${hold ? `${shared} ${say("share-no")}` : say("until", { day: day(expires) })}</p><${Problem} text=${problem || deed.problem} />
     <div class="actions">${incoming
       ? html`<${Do} isBusy=${deed.isBusy} onClick=${() => deed.send(`${path}/accept`, {})}>${say("pay-do", { sum: money(minor, currency), name })}</${Do}>
           <button class="quiet" disabled=${deed.isBusy} onClick=${() => end("decline")}>${say("decline")}</button>`
@@ -42,5 +43,5 @@ export function Request({ id }) {
   if (request && (request.state === "open" || deed.form.sent || deed.done)) return html`<${Open} request=${request} deed=${deed} />`;
   const { incoming, name, is_shop: isShop, currency, amount_minor: minor, memo } = request ?? {};
   const deal = request && html`<${Deal} ...${{ how: say(incoming ? "asks-you" : "you-asked"), name, isShop, minor, currency, memo }} />`;
-  return html`<${Screen} title=${say("request")}>${given(found, () => html`${deal}<p class="middle">${say(request ? `request-${request.state}${!request.incoming && request.state === "declined" ? "-own" : ""}` : "request-none")}</p>`)}</${Screen}>`;
+  return html`<${Screen} title=${say("request")}>${given(found, () => html`${deal}<p class="middle">${say(request?.hold ? "share-held" : request ? `request-${request.state}${!request.incoming && request.state === "declined" ? "-own" : ""}` : "request-none", { day: request && day(request.expires) })}</p>`)}</${Screen}>`;
 }

@@ -550,6 +550,8 @@ impl Application {
         intakes.spawn(writes::run(Arc::clone(&shared)));
         intakes.spawn(renewer.run());
         intakes.spawn(own::run(Arc::clone(&shared)));
+        intakes.spawn(crate::service::holds::run(Arc::clone(&shared)));
+        intakes.spawn(people::clear_board(Arc::clone(&shared)));
         let stopped = Arc::new(Notify::new());
         let operations = operations.map(|kept| {
             let (shared, stopped) = (Arc::clone(&shared), Arc::clone(&stopped));

@@ -2,11 +2,13 @@
 //! the operator's API. Nobody needs a token here, and nobody can do more than any phone can.
 
 mod account;
+mod board;
 mod counter;
 mod files;
 mod join;
 mod parcel;
 
+pub(crate) use board::clear_board;
 pub use files::{Page, PageError};
 
 use crate::monitor::Monitor;
@@ -24,6 +26,7 @@ use data_encoding::HEXLOWER;
 use hundi_api::people::Bank;
 use hundi_ledger::record::network::Network;
 use hundi_node::api::guard;
+use hundi_node::engine::board::MESSAGE_BYTES_MAX;
 use hundi_node::near::Door;
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -73,6 +76,7 @@ pub(crate) fn router(people: Arc<People>) -> Router {
         .route("/v1/account/contacts", post(account::contacts))
         .route("/v1/account/withdrawn", post(account::withdrawn))
         .route("/v1/parcel", post(parcel::hand_in).layer(DefaultBodyLimit::max(parcel::BYTES_MAX)))
+        .route("/v1/groups", post(board::visit).layer(DefaultBodyLimit::max(MESSAGE_BYTES_MAX)))
         .route_layer(middleware::from_fn_with_state(
             Arc::clone(&people.app.monitor),
             store_answers,

@@ -21,6 +21,7 @@ use crate::store::{self, AccountRow, JournalStore, Place, StoreError, Unit, orig
 use accounts::{AccountsError, AccountsFile};
 use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::bank::{Bank, HandleError};
+use hundi_journal::hold::Pot;
 use hundi_journal::input::Input;
 use hundi_journal::rebuild::{Missing, Rebuilt};
 use hundi_journal::state::Customer;
@@ -442,7 +443,10 @@ pub(crate) fn unnamed(
 ) -> Result<Vec<(CustomerId, AccountRow)>, StoreError> {
     let mut known: BTreeSet<CustomerId> = named.iter().map(|(customer, _)| *customer).collect();
     known.extend(register.accounts()?.into_iter().map(|(customer, _)| customer));
-    let unnamed = bank.customers().iter().filter(|(customer, _)| !known.contains(customer));
+    let unnamed = bank
+        .customers()
+        .iter()
+        .filter(|(customer, _)| !known.contains(customer) && Pot::of(customer).is_none());
     let row = |(customer, held): (&CustomerId, &Customer)| {
         let device = held.authors.iter().find_map(|key| Some((*key, bank.authors().get(key)?)));
         let (name, currency) = match device {

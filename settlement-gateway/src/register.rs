@@ -5,6 +5,7 @@
 //! ([`conformance`]).
 
 pub(crate) mod attempts;
+pub(crate) mod board;
 #[cfg(any(test, feature = "conformance"))]
 pub mod conformance;
 pub(crate) mod counter;
@@ -13,6 +14,7 @@ pub(crate) mod devices;
 pub mod drawers;
 pub(crate) mod guardians;
 pub(crate) mod holders;
+pub(crate) mod holds;
 pub(crate) mod invitation;
 pub(crate) mod logins;
 pub(crate) mod notes;

@@ -22,6 +22,7 @@ pub(crate) mod grants;
 mod handed;
 pub(crate) mod history;
 pub(crate) mod holders;
+pub(crate) mod holds;
 mod invitations;
 mod judge;
 mod kept;
@@ -80,6 +81,7 @@ pub(crate) static COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
         handed::commands(),
         history::commands(),
         holders::commands(),
+        holds::commands(),
         invitations::commands(),
         limits::commands(),
         logins::commands(),

@@ -14,6 +14,7 @@ pub mod grants;
 pub mod guardians;
 pub mod health;
 pub mod holders;
+pub mod holds;
 pub mod invitations;
 pub mod limits;
 pub mod passkeys;

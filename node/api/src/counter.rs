@@ -203,6 +203,9 @@ pub struct Payment {
     /// The number of the part that was just given back: both statements have it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refund: Option<String>,
+    /// Whether it is a share of a sum that several pay together, or that sum. Nobody gives it back.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub is_shared: bool,
 }
 
 /// Whom a number, a code or a name belongs to: to be compared before paying.
@@ -290,6 +293,21 @@ pub struct Request {
     pub expires: u64,
     /// How far it is.
     pub state: Answered,
+    /// If it is one share of a sum: the bank holds it until all are paid.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hold: Option<Together>,
+}
+
+/// The sum of which a request is one share.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
+pub struct Together {
+    /// For `GET /v1/holds/ID`.
+    pub reference: String,
+    /// How many shares are paid.
+    pub paid: usize,
+    /// How many there are.
+    pub shares: usize,
 }
 
 /// Requests for money.

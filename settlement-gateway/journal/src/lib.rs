@@ -14,6 +14,7 @@ pub mod audit;
 pub mod bank;
 pub mod books;
 mod decide;
+pub mod hold;
 pub mod input;
 mod intake;
 pub mod limits;

@@ -14,7 +14,7 @@ use crate::store::{AccountRow, StoreError};
 use crate::wire::payments::Payments;
 use axum::Json;
 use axum::extract::State;
-use axum::http::StatusCode;
+use axum::http::{HeaderMap, StatusCode};
 use hundi_api::Done;
 use hundi_api::counter::Requests;
 use hundi_api::people::{Account, Contact, Contacts, Question};
@@ -63,6 +63,19 @@ pub(super) async fn asks(
         )),
         None => Err(unknown("the bank does not know this phone")),
     }
+}
+
+/// Whose phone brings bytes: its question stands in a header, and is `about` what they are.
+pub(super) async fn brings(
+    people: &People,
+    headers: &HeaderMap,
+    about: &str,
+) -> Result<CustomerId, Problem> {
+    let question = headers.get("hundi-question");
+    let question = question.and_then(|it| serde_json::from_slice::<Question>(it.as_bytes()).ok());
+    let question = question.filter(|it| it.about.as_deref() == Some(about));
+    let stranger = || Problem::unauthorised("only a customer's wallet hands in a parcel");
+    Ok(asks(people, &question.ok_or_else(stranger)?).await?.1)
 }
 
 pub(super) async fn account(

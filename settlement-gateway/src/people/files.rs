@@ -16,6 +16,10 @@ use thiserror::Error;
 const KEEPER: &str = "keeper.js";
 /// What stands in it for them.
 const SET: &str = "\"THE SET\"";
+/// Files that a phone fetches when it first needs them.
+const LATER: &str = "/page/groups/";
+/// The header that says of which set a file is.
+const VERSION: &str = "hundi-page";
 /// Ending of a file that is the one before it, compressed.
 const GZIP: &str = ".gz";
 
@@ -24,6 +28,7 @@ const GZIP: &str = ".gz";
 pub struct Page {
     files: BTreeMap<String, Vec<u8>>,
     keeper: String,
+    version: String,
 }
 
 /// Why there is no page.
@@ -76,12 +81,11 @@ impl Page {
         };
         let names = files.keys().filter(|name| !name.ends_with(GZIP) && *name != "index.html");
         let names = names.map(|name| format!("/page/{name}"));
-        let names: Vec<String> = ["/".to_owned()].into_iter().chain(names).collect();
-        let set = serde_json::json!({
-            "version": &hasher.finalize().to_hex()[..16],
-            "files": names,
-        });
-        Ok(Self { keeper: keeper.replace(SET, &set.to_string()), files })
+        let (later, names): (Vec<String>, Vec<String>) =
+            ["/".to_owned()].into_iter().chain(names).partition(|name| name.starts_with(LATER));
+        let version = hasher.finalize().to_hex()[..16].to_owned();
+        let set = serde_json::json!({ "version": version, "files": names, "later": later });
+        Ok(Self { keeper: keeper.replace(SET, &set.to_string()), files, version })
     }
 
     /// A file, compressed where the browser can read that.
@@ -92,6 +96,7 @@ impl Page {
         let bytes = packed.or_else(|| self.files.get(name).filter(|_| !name.ends_with(GZIP)))?;
         let mut response = bytes.clone().into_response();
         response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static(kind(name)));
+        response.headers_mut().insert(VERSION, HeaderValue::from_str(&self.version).ok()?);
         if packed.is_some() {
             let gzip = HeaderValue::from_static("gzip");
             response.headers_mut().insert(header::CONTENT_ENCODING, gzip);
@@ -138,8 +143,11 @@ mod tests {
         write("hundi.wasm.gz", "c");
         fs::create_dir(dir.path().join("words")).unwrap();
         write("words/en.json", "{}");
+        fs::create_dir(dir.path().join("groups")).unwrap();
+        write("groups/app.js", "d");
         let page = Page::read(dir.path()).unwrap();
         assert!(page.keeper.contains(r#""files":["/","/page/hundi.wasm","/page/words/en.json"]"#));
+        assert!(page.keeper.contains(r#""later":["/page/groups/app.js"]"#));
         let gzip = [(header::ACCEPT_ENCODING, HeaderValue::from_static("br, gzip"))];
         let packed = page.answer("hundi.wasm", &gzip.into_iter().collect()).unwrap();
         assert_eq!(packed.headers()[header::CONTENT_ENCODING], "gzip");

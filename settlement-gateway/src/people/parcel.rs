@@ -1,13 +1,11 @@
 //! Couriers: a customer's phone hands in the parcel of a village's box, and is given what the banks have signed about everybody in it.
 
 use super::Here;
-use super::account::asks;
+use super::account::brings;
 use crate::problem::Problem;
 use crate::service::blocking;
 use axum::body::Bytes;
 use axum::extract::{FromRequest, Request, State};
-use axum::http::StatusCode;
-use hundi_api::people::Question;
 use hundi_node::container;
 use hundi_node::daemon::{Daemon, Stopped};
 use hundi_node::engine::ask;
@@ -23,21 +21,13 @@ pub(super) const BYTES_MAX: usize = PARCEL_BYTES_MAX + PARCEL_BYTES_MAX / 4;
 pub(super) const AT_ONCE: usize = 16;
 /// No item is shorter than a hundred bytes.
 const ITEMS_MAX: usize = PARCEL_BYTES_MAX / 100;
-/// Where the courier's signed question stands, and what it is about.
-const QUESTION: (&str, &str) = ("hundi-question", "parcel");
 /// How often it is looked whether the bank has decided, and after what pause. What takes longer the next courier brings.
 const LOOKS: (usize, Duration) = (50, Duration::from_millis(100));
 /// A limit is renewed a moment after its request is decided.
 const RENEWED: Duration = Duration::from_millis(400);
 
 pub(super) async fn hand_in(State(people): Here, request: Request) -> Result<Vec<u8>, Problem> {
-    let question = request.headers().get(QUESTION.0);
-    let question = question.and_then(|it| serde_json::from_slice::<Question>(it.as_bytes()).ok());
-    let question =
-        question.filter(|it| it.about.as_deref() == Some(QUESTION.1)).ok_or_else(|| {
-            Problem::new(StatusCode::UNAUTHORIZED, "only a customer's wallet hands in a parcel")
-        })?;
-    asks(&people, &question).await?;
+    brings(&people, request.headers(), "parcel").await?;
     let place = people.parcels.try_acquire().ok();
     let Some(_place) = place.filter(|_| people.app.monitor.writes.has_room()) else {
         return Err(Problem::unavailable("the bank takes no parcel now: try again in a minute"));

@@ -9,6 +9,7 @@ use crate::register::notes::ClosedDay;
 use crate::store::{AccountRow, JournalStore, StoreError};
 use crate::wire::days::Day;
 use hundi_journal::account::{CustomerId, ParseCustomerError};
+use hundi_journal::hold::Pot;
 use hundi_journal::input::{Operation, OperationKind};
 use hundi_journal::rebuild::accounts::Accounts;
 use hundi_ledger::id::{AuthorId, BankNumber, PublicKey, Serial};
@@ -325,6 +326,12 @@ impl AccountsFile {
         }
         accounts.operations =
             self.operations.iter().map(|it| it.operation(number)).collect::<Result<_, _>>()?;
+        // Accounts on which money is held have no row.
+        let pots = accounts.operations.iter().filter_map(|it| match it.kind {
+            OperationKind::Transfer { to, .. } => Pot::of(&to).map(|_| to),
+            _ => None,
+        });
+        accounts.customers.extend(pots);
         Ok((accounts, rows))
     }
 }

@@ -3,7 +3,7 @@
 //!
 //! Such types only ever gain fields that may be missing. Fields that a later release has written stay when this one changes the rest.
 
-use super::rows::{Columns, Value};
+use super::rows::{Asked, Columns, Value};
 use super::sql::{Table, Whole};
 use super::{Register, if_migrated};
 use crate::store::StoreError;
@@ -28,6 +28,9 @@ const ADD: &str = "INSERT INTO drawer (kind, id, about, body) VALUES ($1, $2, $3
      ON CONFLICT (kind, id) DO NOTHING";
 const ONE: &str = "SELECT body FROM drawer WHERE kind = $1 AND id = $2";
 const ABOUT: &str = "SELECT body FROM drawer WHERE about = $1 AND kind = $2 ORDER BY id";
+const IDS: &str = "SELECT id FROM drawer WHERE about = $1 AND kind = $2";
+const AFTER: &str =
+    "SELECT id, body FROM drawer WHERE kind = $1 AND id > $2 ORDER BY id LIMIT 1000";
 const SWAP: &str = "UPDATE drawer SET body = $1 WHERE kind = $2 AND id = $3 AND body = $4";
 const FORGET: &str = "DELETE FROM drawer WHERE kind = $1 AND id = $2";
 const ERASE: &str = "DELETE FROM drawer WHERE about = $1";
@@ -57,6 +60,40 @@ impl<T: Serialize + DeserializeOwned + PartialEq> Drawer<T> {
         texts.map(|text| self.read(&text)).collect()
     }
 
+    /// The ids of that.
+    pub fn ids(
+        &self,
+        register: &dyn Register,
+        about: &[u8; 16],
+    ) -> Result<Vec<Vec<u8>>, StoreError> {
+        let rows = if_migrated(register.select(&(IDS, vec![(*about).into(), self.kind.into()])))?;
+        Ok(rows.into_iter().filter_map(|mut row| row.blob()).collect())
+    }
+
+    /// A part of the whole drawer: what comes behind an id, with its ids.
+    pub fn after(
+        &self,
+        register: &dyn Register,
+        id: &[u8],
+    ) -> Result<Vec<(Vec<u8>, T)>, StoreError> {
+        let asked = (AFTER, vec![self.kind.into(), Value::Bytes(id.into())]);
+        let rows = if_migrated(register.select(&asked))?.into_iter();
+        let rows = rows.filter_map(|mut row| row.blob().zip(row.text()));
+        rows.map(|(id, text)| Ok((id, self.read(&text)?))).collect()
+    }
+
+    /// The statement of [`Drawer::add`], for whoever changes several things together.
+    pub fn adding(&self, id: &[u8], about: Option<[u8; 16]>, new: &T) -> Result<Asked, StoreError> {
+        let about = Value::Bytes(about.map(Vec::from).unwrap_or_default());
+        let body = self.write(new)?.to_string().into();
+        Ok((ADD, vec![self.kind.into(), Value::Bytes(id.into()), about, body]))
+    }
+
+    /// The same of [`Drawer::forget`].
+    pub fn forgetting(&self, id: &[u8]) -> Asked {
+        (FORGET, vec![self.kind.into(), Value::Bytes(id.into())])
+    }
+
     /// Keeps something new, which goes when whoever it is `about` is erased. Returns what is kept under the id then: of several who
     /// add at once, the first one's.
     pub fn add(
@@ -66,9 +103,7 @@ impl<T: Serialize + DeserializeOwned + PartialEq> Drawer<T> {
         about: Option<[u8; 16]>,
         new: T,
     ) -> Result<T, StoreError> {
-        let about = Value::Bytes(about.map(Vec::from).unwrap_or_default());
-        let body = self.write(&new)?.to_string().into();
-        register.change(&[(ADD, vec![self.kind.into(), Value::Bytes(id.into()), about, body])])?;
+        register.change(&[self.adding(id, about, &new)?])?;
         Ok(self.get(register, id)?.unwrap_or(new))
     }
 
@@ -101,8 +136,7 @@ impl<T: Serialize + DeserializeOwned + PartialEq> Drawer<T> {
 
     /// Forgets what is kept under an id.
     pub fn forget(&self, register: &dyn Register, id: &[u8]) -> Result<(), StoreError> {
-        let forget = (FORGET, vec![self.kind.into(), Value::Bytes(id.into())]);
-        if_migrated(register.change(&[forget])).map(drop)
+        if_migrated(register.change(&[self.forgetting(id)])).map(drop)
     }
 
     fn text(&self, register: &dyn Register, id: &[u8]) -> Result<Option<String>, StoreError> {

@@ -17,6 +17,7 @@ use crate::wire::staff::Role::{Reviewer, Support};
 use crate::words::show_moment;
 use hundi_journal::account::{Account as Held, CustomerId, Party};
 use hundi_journal::bank::Bank;
+use hundi_journal::hold::Pot;
 use hundi_journal::input::{Input, Operation, OperationKind};
 use hundi_ledger::id::{AuthorId, BankNumber, Serial};
 use hundi_ledger::money::Currency;
@@ -43,6 +44,9 @@ async fn open(call: Call, body: OpenAccount) -> Result<Opened, Problem> {
     let currency = parse_currency(&body.currency).map_err(Problem::input)?;
     let name = name(&body.name)?;
     let customer = CustomerId(call.number(body.reference)?);
+    if Pot::of(&customer).is_some() {
+        return Err(Problem::input("such numbers are for held money: choose another reference"));
+    }
     let app = call.app;
     let row = AccountRow { name, currency };
     // The name first: one without an account is shown nowhere.

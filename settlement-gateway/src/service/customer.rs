@@ -12,6 +12,7 @@ mod payments;
 mod refunds;
 pub(crate) mod requests;
 mod rules;
+mod shares;
 
 use super::command::{self, Caller};
 use super::{Service, parse};
@@ -39,6 +40,7 @@ pub(crate) static COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
         refunds::commands(),
         requests::commands(),
         rules::commands(),
+        shares::commands(),
     ];
     subjects.into_iter().flatten().collect()
 });

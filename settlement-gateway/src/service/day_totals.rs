@@ -6,6 +6,7 @@ use crate::wire::days::{Day, Figures, Hour, HourFigures};
 use crate::zone::Zone;
 use hundi_journal::account::Account;
 use hundi_journal::event::{Change, Event};
+use hundi_journal::hold::Pot;
 use hundi_journal::input::is_part;
 use hundi_journal::rebuild::is_advance;
 use hundi_journal::state::Opened;
@@ -209,6 +210,8 @@ fn count(figures: &mut Figures, transaction: &Transaction, change: &Change) -> O
                     figures.refunds += 1;
                     figures.refunded_minor += minor;
                 }
+                // Its shares were counted.
+                (Account::Customer(pot), Account::Customer(_)) if Pot::of(&pot).is_some() => {}
                 (Account::Customer(_), Account::Customer(_)) => {
                     figures.transfers += 1;
                     figures.transferred_minor += minor;

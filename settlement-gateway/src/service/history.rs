@@ -16,6 +16,7 @@ use crate::wire::accounts::{Exported, PastBalance, Statement as Told, StatementL
 use crate::wire::books::Books as ToldBooks;
 use crate::wire::staff::Role::Admin;
 use hundi_journal::books::Books;
+use hundi_journal::hold::Pot;
 use hundi_journal::rebuild::accounts::Accounts;
 use hundi_journal::statement::{Line, Statement};
 use hundi_journal::transaction::Key;
@@ -182,7 +183,10 @@ fn render(line: &Line) -> StatementLine {
 
 /// Says why the accounts' file is taken, which has everybody's names: the deed keeps it.
 async fn note_export(Call { app, .. }: Call) -> Result<Exported, Problem> {
-    let accounts = app.bank.ask(|bank| bank.customers().len()).await?;
+    let accounts = app
+        .bank
+        .ask(|bank| bank.customers().keys().filter(|it| Pot::of(it).is_none()).count())
+        .await?;
     Ok(Exported { accounts })
 }
 

@@ -56,6 +56,7 @@ pub(super) async fn transfer(
         returned_minor: 0,
         memo: paid.memo.clone(),
         refund: None,
+        is_shared: false,
     })
 }
 

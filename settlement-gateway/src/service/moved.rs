@@ -3,6 +3,7 @@
 
 use super::{Service, sales};
 use crate::problem::Problem;
+use crate::register::holds;
 use hundi_api::people::Line;
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::Bank;
@@ -128,6 +129,7 @@ impl Known {
 
 /// Newest first. Names are told of those who let payers read them, and of whoever pays or is paid at the counter.
 pub(crate) async fn moved(app: &Service, known: Known) -> Result<Vec<Line>, Problem> {
+    let reader = known.customer;
     let lines = app.stored(move |journal| {
         let lines = known.lines();
         let devices = lines.iter().filter_map(|(_, other)| match other {
@@ -158,7 +160,7 @@ pub(crate) async fn moved(app: &Service, known: Known) -> Result<Vec<Line>, Prob
             };
             let Some(customer) = customer else { continue };
             if !names.contains_key(customer) {
-                names.insert(*customer, register.account(customer)?.map(|row| row.name));
+                names.insert(*customer, holds::name(register, customer, &reader)?);
             }
             line.name = names[customer].clone();
         }

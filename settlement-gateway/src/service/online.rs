@@ -1,12 +1,14 @@
 //! What a customer has paid and was paid online, and what customers of other banks have paid, for whoever looks for a payment.
 
+use super::holds::find;
 use super::{Service, sales};
 use crate::own;
 use crate::problem::Problem;
-use crate::register::{Register, counter, if_migrated};
+use crate::register::{Register, counter, holds, if_migrated};
 use crate::wire::payments::Payment;
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::Bank;
+use hundi_journal::hold::{Pot, Standing};
 use hundi_journal::input::{Operation, OperationKind, is_part};
 use hundi_journal::past::Past;
 use hundi_journal::statement::Statement;
@@ -36,7 +38,7 @@ pub(super) struct Paid {
 
 /// By what it was made, and who is on the other side.
 enum With {
-    Customer { reference: [u8; 16], payer: CustomerId, other: CustomerId },
+    Customer { reference: [u8; 16], payer: CustomerId, own: CustomerId, other: CustomerId },
     Bank(BankNumber, u32, String),
 }
 
@@ -65,7 +67,8 @@ impl Online {
                     let OperationKind::Transfer { from, to } = moved.kind else { return None };
                     // What was given back was paid by whoever gets it.
                     let payer = if is_part(&reference) { to } else { from };
-                    With::Customer { reference, payer, other: if is_out { to } else { from } }
+                    let (own, other) = if is_out { (from, to) } else { (to, from) };
+                    With::Customer { reference, payer, own, other }
                 }
                 Key::Clearing(bank, number) | Key::ClearingPaid(bank, number) => {
                     let name = banks.get(&bank).cloned().unwrap_or_else(|| bank.to_string());
@@ -123,25 +126,38 @@ impl Paid {
             memo: None,
             request: None,
             refund_of: None,
+            hold: None,
+            held_until: None,
         };
-        let (reference, payer, other) = match self.with {
-            With::Customer { reference, payer, other } => (reference, payer, other),
+        let (reference, payer, own, other) = match self.with {
+            With::Customer { reference, payer, own, other } => (reference, payer, own, other),
             With::Bank(bank, number, name) => {
                 let id = format!("{:04x}{number:08x}", bank.0);
                 return Ok(Payment { id, other_name: Some(name), ..paid });
             }
         };
         let is_refund = is_part(&reference);
+        let (mut hold, mut held_until) = (None, None);
+        if let Some(pot) = Pot::of(&other) {
+            let found = find(app, pot).await?;
+            let is_held =
+                self.is_out && matches!(found.standing, Standing::Open | Standing::Complete);
+            hold = found.hold.as_ref().map(|it| CustomerId(it.reference).to_string());
+            held_until = found.hold.filter(|_| is_held).map(|it| it.until);
+        }
         let read = move |register: &dyn Register| {
             let returns = is_refund.then(|| if_migrated(counter::returns(register, &reference)));
+            let returns = returns.transpose()?.flatten().or(holds::returns(&other, &reference));
             Ok(Payment {
                 id: CustomerId(reference).to_string(),
                 kind: if is_refund { "refund".to_owned() } else { paid.kind },
                 other_account: Some(other.to_string()),
-                other_name: register.account(&other)?.map(|row| row.name),
+                other_name: holds::name(register, &other, &own)?,
                 memo: if_migrated(counter::memo_of(register, &reference, &payer))?,
                 request: sales::request(&reference).map(|request| request.to_string()),
-                refund_of: returns.transpose()?.flatten().map(|id| CustomerId(id).to_string()),
+                refund_of: returns.map(|id| CustomerId(id).to_string()),
+                hold,
+                held_until,
                 ..paid
             })
         };

@@ -196,5 +196,7 @@ fn render(payment: &Payment, owners: &BTreeMap<AuthorId, (CustomerId, String)>) 
         memo: None,
         request,
         refund_of,
+        hold: None,
+        held_until: None,
     }
 }

@@ -8,7 +8,7 @@ use crate::clock::now;
 use crate::own;
 use crate::problem::Problem;
 use crate::recovered::Recovered;
-use crate::register::{counter, notes, slips};
+use crate::register::{counter, holds, notes, slips};
 use crate::store::AccountRow;
 use crate::wire::rules::When;
 use crate::zone;
@@ -299,8 +299,8 @@ impl Names {
         let named = app.registered(move |register| {
             let mut held = Self { owners, banks, own_bank, ..Self::default() };
             for customer in customers {
-                let row = register.account(&customer)?;
-                held.customers.extend(row.map(|row| (customer, row.name)));
+                let name = holds::name(register, &customer, &own)?;
+                held.customers.extend(name.map(|name| (customer, name)));
             }
             for (reference, payer) in operations {
                 if is_part(&reference) {
@@ -323,7 +323,8 @@ impl Names {
     /// Which payment was given back.
     fn returned(&self, movement: &Movement) -> Option<[u8; 16]> {
         let Key::Operation(reference) = movement.key else { return None };
-        self.returned.get(&reference).copied()
+        let of_pot = || holds::returns(&customer(&movement.other?)?, &reference);
+        self.returned.get(&reference).copied().or_else(of_pot)
     }
 
     /// By which slip cash came or went.

@@ -3,9 +3,10 @@
 use super::command::{Call, Command, read as find};
 use super::{Service, parse};
 use crate::problem::Problem;
-use crate::register::counter;
+use crate::register::{counter, holds};
 use hundi_api::counter::Payment;
 use hundi_journal::account::CustomerId;
+use hundi_journal::hold::Pot;
 use hundi_journal::input::{Operation, OperationKind, PARTS_MAX, part_of};
 use hundi_journal::past::Topic;
 
@@ -47,20 +48,21 @@ pub(crate) async fn read(app: &Service, reference: [u8; 16]) -> Result<Payment, 
     let returned_minor = returned.await?;
     let named = app.registered(move |register| {
         let written = counter::written_by(&from, &reference);
-        Ok((register.account(&to)?, counter::memo(register, &written)?))
+        Ok((holds::name(register, &to, &from)?, counter::memo(register, &written)?))
     });
-    let (row, memo) = named.await?;
+    let (name, memo) = named.await?;
     Ok(Payment {
         id: CustomerId(reference).to_string(),
         at,
         from: from.to_string(),
         to: to.to_string(),
-        to_name: row.map(|row| row.name).unwrap_or_default(),
+        to_name: name.unwrap_or_default(),
         currency: paid.currency.code(),
         amount_minor: paid.amount.minor(),
         returned_minor,
         memo,
         refund: None,
+        is_shared: [from, to].iter().any(|it| Pot::of(it).is_some()),
     })
 }
 

@@ -47,4 +47,10 @@ pub struct Payment {
     /// Of a refund: the id of the payment that it gives back.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refund_of: Option<String>,
+    /// Of a share, and of a sum that several have paid together: the reference of their hold.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hold: Option<String>,
+    /// Of a share that the payee does not have yet: it returns then, unless all are paid.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub held_until: Option<u64>,
 }

@@ -1,5 +1,6 @@
 //! Customers at the bank's counter: becoming one, paying, giving back, asking for money; and whoever tries more than that.
 
+mod holds;
 mod purse;
 mod requests;
 mod retries;

@@ -84,7 +84,7 @@ pub(super) fn code(app: &Service, text: &str) -> Result<PaymentRequest, Problem>
 
 /// The account of whoever is meant by a phone number, an account's number or a device. By a phone number it is the first one
 /// in a currency that is wanted.
-async fn find(
+pub(super) async fn find(
     app: &Service,
     text: &str,
     wanted: &[Currency],

@@ -32,6 +32,10 @@ async fn give_back(call: Call, body: GiveBack) -> Result<Payment, Problem> {
         let detail = "this was given back already: pay anew";
         return Err(Problem::conflict(detail).because("returned"));
     }
+    if paid.is_shared {
+        let detail = "several people have paid this together: pay each of them";
+        return Err(Problem::conflict(detail).because("together"));
+    }
     let not_payee = || Problem::forbidden("only whoever was paid gives back").because("not-payee");
     let mut own = me.accounts.iter().chain(&me.closed);
     let (_, row) = own.find(|(own, _)| own.to_string() == paid.to).ok_or_else(not_payee)?;

@@ -3,7 +3,7 @@
 use super::Who::Anybody;
 use super::key::Kind;
 use super::payments::{check_open, entries, is_shop};
-use super::{Call, Command, Customer, open_account, payees};
+use super::{Call, Command, Customer, open_account, payees, shares};
 use crate::clock::now;
 use crate::problem::{Body, Problem, Said};
 use crate::register::Register;
@@ -14,6 +14,7 @@ use crate::service::money::{Transfer, key_used, transfer};
 use crate::service::{Service, parse, transfers};
 use hundi_api::counter::{Accept, Answered, AskFor, Payment, Request, Requests};
 use hundi_journal::account::CustomerId;
+use hundi_journal::hold::Pot;
 use hundi_ledger::money::Amount;
 use hundi_node::api::described::told;
 use hundi_node::api::window::Window;
@@ -36,6 +37,11 @@ const WEEK: u64 = 7 * 24 * 3_600;
 const EXPIRES_MAX: u64 = 366 * 24 * 3_600;
 /// Requests of each kind in one answer, for whoever asks for no part.
 const REQUESTS_MAX: u64 = 100;
+
+/// Until when something can be paid that is asked for now.
+pub(super) fn expires(now: u64, wanted_s: Option<u64>) -> u64 {
+    now + wanted_s.unwrap_or(WEEK).min(EXPIRES_MAX)
+}
 
 async fn ask(call: Call, body: AskFor) -> Result<Request, Problem> {
     let (id, Call { app, by: me, .. }) = (call.number(None)?, call);
@@ -82,7 +88,7 @@ async fn ask_now(
         currency: row.currency.code(),
         memo: memo(body.memo)?.unwrap_or_default(),
         made,
-        expires: made + body.expires_s.unwrap_or(WEEK).min(EXPIRES_MAX),
+        expires: expires(made, body.expires_s),
         state: "open".to_owned(),
     };
     let asked = request.clone();
@@ -98,6 +104,11 @@ async fn ask_now(
     render(app, me, kept).await
 }
 
+enum Listed {
+    Kept(Held),
+    Share(Request),
+}
+
 async fn list(Call { app, by: me, .. }: Call, window: Window) -> Result<Requests, Problem> {
     let most = if window.is_all() { REQUESTS_MAX } else { i64::MAX as u64 };
     let own: Vec<CustomerId> = me.accounts.iter().map(|(customer, _)| *customer).collect();
@@ -108,15 +119,25 @@ async fn list(Call { app, by: me, .. }: Call, window: Window) -> Result<Requests
         }
         Ok(found)
     });
-    let mut found = found.await?;
-    found.sort_by_key(|request| (Reverse(request.made), request.id));
+    let mut found: Vec<_> = found
+        .await?
+        .into_iter()
+        .map(|it| (it.made, CustomerId(it.id).to_string(), Listed::Kept(it)))
+        .collect();
+    for (account, _) in &me.accounts {
+        let shares = shares::open_shares(&app, *account).await?.into_iter();
+        found.extend(shares.map(|it| (it.at, it.id.clone(), Listed::Share(it))));
+    }
+    found.sort_by_cached_key(|(made, id, _)| (Reverse(*made), id.clone()));
     // From one of the customer's accounts to another it is on both lists.
-    found.dedup_by_key(|request| request.id);
-    let found = found.into_iter().map(|it| (CustomerId(it.id).to_string(), it)).collect();
-    let (found, next) = window.of(found, |(id, _): &(String, _)| id)?;
+    found.dedup_by(|one, other| one.1 == other.1);
+    let (found, next) = window.of(found, |(_, id, _): &(u64, String, _)| id)?;
     let mut requests = Vec::with_capacity(found.len());
-    for (_, request) in found {
-        requests.push(render(&app, &me, request).await?);
+    for (.., listed) in found {
+        requests.push(match listed {
+            Listed::Kept(request) => render(&app, &me, request).await?,
+            Listed::Share(request) => request,
+        });
     }
     Ok(Requests { requests, next })
 }
@@ -124,12 +145,14 @@ async fn list(Call { app, by: me, .. }: Call, window: Window) -> Result<Requests
 /// What an account is asked for and can still pay, the newest first.
 pub(crate) async fn waiting(app: &Service, account: CustomerId) -> Result<Requests, Problem> {
     let found = move |register: &dyn Register| counter::requests(register, &account, REQUESTS_MAX);
-    let mut requests = Vec::new();
+    let mut requests = shares::open_shares(app, account).await?;
+    requests.retain(|it| it.state == Answered::Open);
     for request in app.registered(found).await? {
         if request.payer == account && request.state == "open" && request.expires > now() {
             requests.push(as_seen(app, request, true).await?);
         }
     }
+    requests.sort_by_key(|it| Reverse(it.at));
     Ok(Requests { requests, next: None })
 }
 
@@ -162,6 +185,7 @@ async fn as_seen(app: &Service, request: Held, incoming: bool) -> Result<Request
         at: request.made,
         expires: request.expires,
         state,
+        hold: None,
     })
 }
 
@@ -182,7 +206,7 @@ async fn own(
     Ok((found, state))
 }
 
-fn over(state: Answered) -> Problem {
+pub(super) fn over(state: Answered) -> Problem {
     let detail = match state {
         Answered::Paid => "this was paid already",
         Answered::Declined => "this was declined: have it asked for anew",
@@ -193,8 +217,16 @@ fn over(state: Answered) -> Problem {
     Problem::conflict(detail).because("request-over")
 }
 
+/// The share of a sum that an id names, if it names one.
+fn share(id: &str) -> Result<Option<(Pot, usize)>, Problem> {
+    Ok(Pot::of_share(&parse::<CustomerId>(id, "request")?.0))
+}
+
 /// Pays what was asked for: once, however often it is accepted.
 async fn accept(Call { app, by: me, at: id, .. }: Call, body: Accept) -> Result<Payment, Problem> {
+    if let Some(share) = share(&id)? {
+        return shares::accept(&app, &me, share, &body).await;
+    }
     let (request, state) = own(&app, &me, &id, |request| request.payer).await?;
     let paid = match transfers::read(&app, request.id).await {
         Err(none) if none.is_missing() => pay(&app, &me, &request, state, &body).await?,
@@ -230,6 +262,9 @@ async fn pay(
 }
 
 async fn decline(Call { app, by: me, at: id, .. }: Call) -> Result<Request, Problem> {
+    if let Some(share) = share(&id)? {
+        return shares::decline(&app, &me, share).await;
+    }
     let (request, state) = own(&app, &me, &id, |request| request.payer).await?;
     answer(&app, &me, request, state, "declined").await
 }

@@ -1,5 +1,6 @@
-//! Standing limits: every state of the sound rules, and a run against every bug.
+//! Standing limits and held shares: every state of the sound rules, and a run against every bug.
 
+use hundi_model::holds::{self, Holds};
 use hundi_model::limits::{self, Limits};
 use hundi_model::market::{self, Market};
 use stateright::{Checker, HasDiscoveries, Model};
@@ -50,5 +51,19 @@ fn renewed_daily_then_a_market_that_heard_nothing() {
         [market::Bug::HidesTheEnd, market::Bug::ForgetsWhatItHolds, market::Bug::TakesOldNews]
     {
         breaks(Market { bug: Some(bug) }, market::ONE_LIMIT);
+    }
+}
+
+#[test]
+#[ignore = "long: every reachable state"]
+fn held_shares_are_passed_on_or_returned_once_in_every_state() {
+    holds(Holds::default());
+    for (bug, law) in [
+        (holds::Bug::OnePotForAll, holds::WHOLE),
+        (holds::Bug::SumOfAttempt, holds::ONCE),
+        (holds::Bug::TermsFirst, holds::STANDS),
+        (holds::Bug::WaitsForTerms, holds::EMPTIED),
+    ] {
+        breaks(Holds { bug: Some(bug) }, law);
     }
 }

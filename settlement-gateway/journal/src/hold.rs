@@ -1,0 +1,230 @@
+//! The one way to hold money: it lies on an account of the bank's, and is passed on or returned, once.
+//!
+//! Each attempt has an account of its own, its [`Pot`], and everything is a transfer under a reference that follows from the pot. So
+//! the journal alone keeps the two ends apart. A pot holds the whole sum only while all shares are in it: after one has returned, nothing
+//! can be passed on; after the sum was passed on, nothing can return. Any gateway may do what is due, at any time and as often as it likes.
+//!
+//! [`Terms`] are kept outside the journal. Money whose terms are lost returns.
+
+use crate::bank::Bank;
+use crate::books::account::{Account, CustomerId};
+use crate::books::transaction::Key;
+use crate::input::{Operation, OperationKind, part_of};
+use crate::past::Past;
+use crate::statement::{Line, Statement};
+use alloc::vec::Vec;
+use hundi_ledger::id::NetworkId;
+use hundi_ledger::money::{Amount, Currency};
+
+/// Shares of one hold.
+pub const SHARES_MAX: usize = 64;
+
+/// How pots, the references of shares and those of sums begin. All others are random or hashes.
+const POT: &[u8; 6] = b"hold: ";
+const SHARE: &[u8; 5] = b"share";
+const SUM: &[u8; 7] = b"passed:";
+
+/// The account on which one attempt's money lies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Pot {
+    /// What is paid for. Its sum is passed on once, by whichever attempt.
+    pub matter: [u8; 9],
+    /// Which attempt, from 0.
+    pub attempt: u8,
+}
+
+impl Pot {
+    /// The pot of an attempt to pay for what has that reference.
+    pub fn new(reference: &[u8; 16], attempt: u8) -> Self {
+        let hash = blake3::derive_key("hundi 2026 hold", reference);
+        Self { matter: core::array::from_fn(|at| hash[at]), attempt }
+    }
+
+    /// The pot that an account is, if it is one.
+    pub fn of(account: &CustomerId) -> Option<Self> {
+        Self::read(account.0.strip_prefix(POT)?)
+    }
+
+    /// The pot and the number of the share that a reference names, if it names one.
+    pub fn of_share(reference: &[u8; 16]) -> Option<(Self, usize)> {
+        let (number, rest) = reference.strip_prefix(SHARE)?.split_first()?;
+        Some((Self::read(rest)?, usize::from(*number)))
+    }
+
+    /// Its account.
+    pub fn account(&self) -> CustomerId {
+        CustomerId(joined(&[POT, &[self.attempt], &self.matter]))
+    }
+
+    /// The reference under which a share is paid in. There are no more than [`SHARES_MAX`].
+    pub fn share(&self, number: usize) -> [u8; 16] {
+        joined(&[SHARE, &[u8::try_from(number).unwrap_or(u8::MAX), self.attempt], &self.matter])
+    }
+
+    /// The reference under which the sum is passed on: the same for all attempts.
+    pub fn sum(&self) -> [u8; 16] {
+        joined(&[SUM, &self.matter])
+    }
+
+    fn read(bytes: &[u8]) -> Option<Self> {
+        let (attempt, matter) = bytes.split_first()?;
+        Some(Self { matter: matter.try_into().ok()?, attempt: *attempt })
+    }
+}
+
+fn joined(parts: &[&[u8]]) -> [u8; 16] {
+    let mut bytes = parts.iter().copied().flatten();
+    core::array::from_fn(|_| bytes.next().copied().unwrap_or_default())
+}
+
+/// What was agreed for a pot. Only `is_refused` ever changes, and only once.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Terms {
+    /// Who gets the sum.
+    pub payee: CustomerId,
+    /// The currency.
+    pub currency: Currency,
+    /// Who pays how much.
+    pub shares: Vec<(CustomerId, Amount)>,
+    /// Shares count if the books have them before this, Unix seconds.
+    pub until: u64,
+    /// Whether somebody has said no.
+    pub is_refused: bool,
+}
+
+/// How far a hold is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Standing {
+    /// Shares are missing, and can still be paid.
+    Open,
+    /// All are there: the sum is to be passed on.
+    Complete,
+    /// The payee has the sum.
+    Passed,
+    /// Whatever was paid in returns.
+    Over,
+}
+
+/// A pot's part of the books. It is read beside the bank's thread.
+#[derive(Debug)]
+pub struct Unread {
+    pot: Pot,
+    statement: Statement,
+    past: Past,
+    network: NetworkId,
+}
+
+/// What the books say of a pot.
+#[derive(Clone, Debug)]
+pub struct Held {
+    pot: Pot,
+    lines: Vec<Line>,
+    /// The transfer that has passed the sum on, by whichever attempt.
+    passed: Option<OperationKind>,
+}
+
+impl Bank {
+    /// Every pot with money in it.
+    pub fn pots(&self) -> impl Iterator<Item = Pot> + '_ {
+        let first = CustomerId(joined(&[POT]));
+        let pots = self.customers().range(first..).map_while(|(account, _)| Pot::of(account));
+        let books = self.books();
+        pots.filter(|pot| books.balances(Account::Customer(pot.account())).any(|it| it.1 > 0))
+    }
+
+    /// What [`Unread::read`] reads.
+    pub fn pot(&self, pot: Pot) -> Unread {
+        let (past, network) = (self.past().clone(), self.network().id());
+        Unread { pot, statement: self.statement(pot.account()), past, network }
+    }
+}
+
+impl Unread {
+    /// Reads the journal.
+    pub fn read(self) -> Held {
+        let Self { pot, statement, past, network } = self;
+        let lines = statement.collect();
+        let passed = past.operation(&network, pot.sum()).and_then(|it| Operation::of(&it));
+        Held { pot, lines, passed: passed.map(|it| it.kind) }
+    }
+}
+
+impl Held {
+    /// Whether a share was paid in, whatever became of it.
+    pub fn has_share(&self, number: usize) -> bool {
+        self.line(self.pot.share(number)).is_some()
+    }
+
+    /// Whether the sum was passed on, by this attempt or another.
+    pub fn is_passed(&self) -> bool {
+        self.passed.is_some()
+    }
+
+    /// How far it is. `terms` have to be read *after* the books: then whoever has refused, and finds nothing paid in, is never overtaken.
+    pub fn standing(&self, terms: Option<&Terms>, now: u64) -> Standing {
+        match self.passed {
+            Some(OperationKind::Transfer { from, .. }) if from == self.pot.account() => {
+                return Standing::Passed;
+            }
+            Some(_) => return Standing::Over,
+            None => {}
+        }
+        let has_returned = self.lines.iter().any(|line| line.change < 0);
+        let Some(terms) = terms.filter(|it| !it.is_refused && !has_returned) else {
+            return Standing::Over;
+        };
+        let is_there = |(number, (_, amount)): (usize, &(CustomerId, Amount))| {
+            let line = self.line(self.pot.share(number));
+            line.is_some_and(|it| it.at < terms.until && it.change == i128::from(amount.minor()))
+        };
+        match terms.shares.iter().enumerate().all(is_there) {
+            true => Standing::Complete,
+            false if now < terms.until => Standing::Open,
+            false => Standing::Over,
+        }
+    }
+
+    /// The transfers that are due by that standing. The bank may refuse any of them: then another gateway was first, and the pot is read anew.
+    pub fn due(&self, terms: Option<&Terms>, standing: Standing) -> Vec<Operation> {
+        match standing {
+            Standing::Complete => terms.and_then(|it| self.passing(it)).into_iter().collect(),
+            Standing::Over => self.lines.iter().filter_map(|it| self.returning(it)).collect(),
+            Standing::Open | Standing::Passed => Vec::new(),
+        }
+    }
+
+    fn passing(&self, terms: &Terms) -> Option<Operation> {
+        let amount = Amount::new(terms.shares.iter().map(|it| it.1.minor()).sum()).ok()?;
+        let kind = OperationKind::Transfer { from: self.pot.account(), to: terms.payee };
+        Some(Operation { kind, currency: terms.currency, amount, reference: self.pot.sum() })
+    }
+
+    fn returning(&self, line: &Line) -> Option<Operation> {
+        let Key::Operation(transfer) = line.key else { return None };
+        let amount = Amount::new(u64::try_from(line.change).ok()?).ok()?;
+        let (kind, reference) =
+            (OperationKind::GiveBack { transfer, part: 0 }, part_of(&transfer, 0));
+        let operation = Operation { kind, currency: line.currency, amount, reference };
+        self.line(reference).is_none().then_some(operation)
+    }
+
+    fn line(&self, reference: [u8; 16]) -> Option<&Line> {
+        self.lines.iter().find(|line| line.key == Key::Operation(reference))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn references_lead_back_to_their_pot_and_attempts_share_only_the_sum() {
+        let (first, second) = (Pot::new(&[7; 16], 0), Pot::new(&[7; 16], 1));
+        assert_eq!(Pot::of(&second.account()), Some(second));
+        assert_eq!(Pot::of_share(&second.share(63)), Some((second, 63)));
+        assert_eq!((Pot::of(&CustomerId([7; 16])), Pot::of_share(&first.sum())), (None, None));
+        assert!(first.account() != second.account() && first.share(0) != second.share(0));
+        assert_eq!(first.sum(), second.sum());
+        assert_ne!(first.sum(), Pot::new(&[8; 16], 0).sum());
+    }
+}

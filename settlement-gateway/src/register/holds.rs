@@ -1,0 +1,158 @@
+//! The terms under which money is held ([`hundi_journal::hold`]), and who is asked for a share. They name accounts, and nobody.
+
+use super::Register;
+use super::drawers::Drawer;
+use crate::store::StoreError;
+use hundi_journal::account::CustomerId;
+use hundi_journal::hold::{Pot, SHARES_MAX, Terms};
+use hundi_journal::input::part_of;
+use hundi_ledger::money::Amount;
+use hundi_node::money::parse_currency;
+use serde::{Deserialize, Serialize};
+
+/// By their pots; all attempts are about the first one's.
+const HOLDS: Drawer<Hold> = Drawer::of("hold");
+/// By their references, about their payers. They go when their hold has ended.
+const ASKED: Drawer<Asked> = Drawer::of("share");
+/// Payers who are named on the payee's statement.
+const NAMED_MAX: usize = 3;
+
+/// One attempt.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Hold {
+    pub(crate) reference: [u8; 16],
+    pub(crate) attempt: u8,
+    /// The accounts of who has asked, and of who gets the sum.
+    pub(crate) by: [u8; 16],
+    pub(crate) to: [u8; 16],
+    /// The device by which the payee was named, if it was.
+    pub(crate) to_device: Option<String>,
+    pub(crate) currency: String,
+    pub(crate) made: u64,
+    pub(crate) until: u64,
+    /// Those that move come first: a share's place is its number.
+    pub(crate) shares: Vec<Share>,
+    /// The account of who has ended it.
+    pub(crate) refused_by: Option<[u8; 16]>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Share {
+    /// The account or the device by which its payer was named.
+    pub(crate) named: String,
+    pub(crate) account: [u8; 16],
+    pub(crate) minor: u64,
+}
+
+#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct Asked {
+    share: [u8; 16],
+}
+
+impl Hold {
+    pub(crate) fn pot(&self) -> Pot {
+        Pot::new(&self.reference, self.attempt)
+    }
+
+    /// The shares of others than the payee.
+    pub(crate) fn moving(&self) -> impl Iterator<Item = &Share> {
+        self.shares.iter().filter(|it| it.account != self.to)
+    }
+
+    pub(crate) fn terms(&self) -> Option<Terms> {
+        let share = |it: &Share| Some((CustomerId(it.account), Amount::new(it.minor).ok()?));
+        Some(Terms {
+            payee: CustomerId(self.to),
+            currency: parse_currency(&self.currency).ok()?,
+            shares: self.moving().map(share).collect::<Option<_>>()?,
+            until: self.until,
+            is_refused: self.refused_by.is_some(),
+        })
+    }
+}
+
+pub(crate) fn of(register: &dyn Register, pot: &Pot) -> Result<Option<Hold>, StoreError> {
+    HOLDS.get(register, &pot.account().0)
+}
+
+pub(crate) fn latest(
+    register: &dyn Register,
+    reference: &[u8; 16],
+) -> Result<Option<Hold>, StoreError> {
+    Ok(HOLDS.about(register, &Pot::new(reference, 0).account().0)?.pop())
+}
+
+/// Keeps a hold, and has its payers find it. Of several who open one at once, the first one's stays.
+pub(crate) fn open(register: &dyn Register, hold: &Hold) -> Result<(), StoreError> {
+    let (pot, first) = (hold.pot(), Pot::new(&hold.reference, 0).account());
+    let mut together = vec![HOLDS.adding(&pot.account().0, Some(first.0), hold)?];
+    for (number, Share { account, .. }) in hold.moving().enumerate() {
+        let share = pot.share(number);
+        together.push(ASKED.adding(&share, Some(*account), &Asked { share })?);
+    }
+    register.change(&together).map(drop)
+}
+
+/// The shares that an account may still be asked for.
+pub(crate) fn asked(
+    register: &dyn Register,
+    account: &CustomerId,
+) -> Result<Vec<[u8; 16]>, StoreError> {
+    Ok(ASKED.about(register, &account.0)?.into_iter().map(|it| it.share).collect())
+}
+
+pub(crate) fn ask_no_more(register: &dyn Register, share: &[u8; 16]) -> Result<(), StoreError> {
+    ASKED.forget(register, share)
+}
+
+/// Notes the first refusal.
+pub(crate) fn refuse(register: &dyn Register, hold: &Hold, by: [u8; 16]) -> Result<(), StoreError> {
+    let [open, refused] = [None, Some(by)].map(|refused_by| Hold { refused_by, ..hold.clone() });
+    HOLDS.swap(register, &hold.pot().account().0, &open, &refused).map(drop)
+}
+
+/// What `other` is called on the statement of `own`. A pot stands for its payee, and on the payee's statement for its payers.
+pub(crate) fn name(
+    register: &dyn Register,
+    other: &CustomerId,
+    own: &CustomerId,
+) -> Result<Option<String>, StoreError> {
+    let name = |account| Ok(register.account(&CustomerId(account))?.map(|row| row.name));
+    let Some(pot) = Pot::of(other) else { return name(other.0) };
+    let Some(hold) = of(register, &pot)? else { return Ok(None) };
+    if hold.to != own.0 {
+        return name(hold.to);
+    }
+    let names = hold.moving().take(NAMED_MAX).filter_map(|it| name(it.account).transpose());
+    let names = names.collect::<Result<Vec<String>, StoreError>>()?.join(", ");
+    let more = hold.moving().skip(NAMED_MAX).count();
+    Ok(Some(if more > 0 { format!("{names} +{more}") } else { names }))
+}
+
+/// The share that a transfer out of a pot has returned, if it has.
+pub(crate) fn returns(other: &CustomerId, reference: &[u8; 16]) -> Option<[u8; 16]> {
+    let pot = Pot::of(other)?;
+    let mut shares = (0..SHARES_MAX).map(|number| pot.share(number));
+    shares.find(|share| part_of(share, 0) == *reference)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn terms_are_read_as_the_first_release_with_holds_has_written_them() {
+        let [reference, asha, ravi] = [[1; 16], [2; 16], [3; 16]];
+        let stored = json!({
+            "reference": reference, "attempt": 1, "by": asha, "to": asha, "to_device": null, "currency": "INR", "made": 5, "until": 9,
+            "shares": [{ "named": "r", "account": ravi, "minor": 200 }, { "named": "a", "account": asha, "minor": 100 }],
+            "refused_by": null,
+        });
+        let hold: Hold = serde_json::from_value(stored).unwrap();
+        let terms = hold.terms().unwrap();
+        assert_eq!((terms.payee, terms.until, terms.is_refused), (CustomerId(asha), 9, false));
+        assert_eq!(terms.shares, [(CustomerId(ravi), Amount::new(200).unwrap())]);
+        assert!(hold.pot().account().to_string().starts_with("686f6c643a2001"));
+    }
+}

@@ -1,0 +1,279 @@
+//! A sum that several customers pay together: it is passed on or returned, once.
+
+use super::customer;
+use crate::client::Api;
+use crate::command_line::{Process, connect, json};
+use crate::gateway::{Running, audited, balance, init, open, place, until};
+use hundi_gateway::app::register_file;
+use hundi_gateway::register::drawers::Drawer;
+use hundi_gateway::store::open_both;
+use hundi_journal::hold::Pot;
+use hundi_ledger::codec;
+use hundi_ledger::id::SealingKey;
+use hundi_ledger::sign::SecretKey;
+use hundi_node::engine::board::{Answer, Label, PARCEL_BYTES_MAX, Parcel, Question, Sender};
+use serde_json::{Value, json};
+use std::thread;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+const DINNER: &str = "d1d1d1d1d1d1d1d1d1d1d1d1d1d1d1d1";
+
+/// Asha, Ravi and Meena, with 10 each.
+fn three(bank: &Api, people: &Api) -> [(Api, String); 3] {
+    [("Asha", 1), ("Ravi", 2), ("Meena", 3)]
+        .map(|(name, digit)| customer(bank, people, name, &format!("+91 98765 4321{digit}"), 1_000))
+}
+
+/// Asha has laid out 6.
+fn bill(all: &[(Api, String); 3]) -> Value {
+    let shares = all
+        .iter()
+        .zip([100, 200, 300])
+        .map(|(it, minor)| json!({ "from": it.1, "amount_minor": minor }));
+    json!({ "reference": DINNER, "to": all[0].1, "shares": shares.collect::<Vec<_>>() })
+}
+
+fn with(mut body: Value, name: &str, value: u64) -> Value {
+    body[name] = json!(value);
+    body
+}
+
+/// The path by which somebody answers the request that waits.
+fn request(payer: &Api, answer: &str) -> String {
+    let all = payer.read("/v1/requests");
+    let open = all["requests"].as_array().unwrap().iter().find(|it| it["state"] == "open");
+    format!("/v1/requests/{}/{answer}", open.unwrap()["id"].as_str().unwrap())
+}
+
+fn balances(bank: &Api, all: &[(Api, String); 3]) -> [u64; 3] {
+    all.each_ref().map(|(_, account)| balance(bank, account))
+}
+
+fn newest((who, account): &(Api, String)) -> Value {
+    who.read(&format!("/v1/accounts/{account}/payments"))["payments"][0].clone()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn shares_are_held_return_when_one_says_no_and_are_passed_on_when_all_have_paid() {
+    let dir = tempfile::tempdir().unwrap();
+    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
+    let asked = gateway.with(move |bank| {
+        let all = three(bank, &people);
+        let ([(asha, _), (ravi, _), (meena, _)], path) = (&all, format!("/v1/holds/{DINNER}"));
+        assert_eq!(asha.get(&path).1["code"], "no-hold");
+        let hold = asha.ok("/v1/holds", &bill(&all));
+        assert_eq!([&hold["state"], &hold["amount_minor"]], [&json!("open"), &json!(600)]);
+        // Whoever asks second, for whatever, gets the same one.
+        let mut other = with(bill(&all), "attempt", 1);
+        other["shares"][1]["amount_minor"] = json!(999);
+        assert_eq!(asha.ok("/v1/holds", &other), hold);
+
+        let asks = ravi.read("/v1/requests")["requests"][0].clone();
+        assert_eq!([&asks["name"], &asks["amount_minor"]], [&json!("Asha"), &json!(200)]);
+        assert_eq!(asks["hold"], json!({ "reference": DINNER, "paid": 1, "shares": 3 }));
+        let (first, late) = (request(ravi, "accept"), request(meena, "accept"));
+        assert_eq!(meena.post(&first, &json!({})).0, 404);
+        let paid = ravi.ok(&first, &json!({}));
+        assert_eq!((ravi.ok(&first, &json!({})), &paid["to_name"]), (paid.clone(), &json!("Asha")));
+        assert_eq!(balances(bank, &all), [1_000, 800, 1_000]);
+        assert_eq!(newest(&all[1])["held_until"], hold["expires"]);
+        let held = bank.read("/v1/holds")["holds"][0].clone();
+        assert_eq!([&held["held_minor"], &held["hold"]["to_name"]], [&json!(200), &json!("Asha")]);
+        // Its account is nobody's: it is in no list, and takes no payment.
+        assert_eq!(bank.read("/v1/accounts")["accounts"].as_array().unwrap().len(), 3);
+        let to_pot = json!({ "to": held["account"], "amount_minor": 1 });
+        assert_eq!(meena.move_by("pot", "/v1/payments", &to_pot).1["code"], "no-payee");
+        let as_pot = json!({ "name": "Pot", "currency": "INR", "reference": held["account"] });
+        assert_eq!(bank.post("/v1/accounts", &as_pot).0, 400);
+
+        let (stranger, _) = customer(bank, &people, "Dev", "+91 98765 43214", 0);
+        assert_eq!(stranger.post(&format!("{path}/cancel"), &json!({})).1["code"], "no-party");
+        assert_eq!(meena.ok(&request(meena, "decline"), &json!({}))["state"], "declined");
+        assert_eq!(balances(bank, &all), [1_000; 3]);
+        assert_eq!(meena.post(&late, &json!({})).1["code"], "request-over");
+        assert_eq!(ravi.ok(&first, &json!({}))["returned_minor"], 200);
+        assert_eq!(
+            [&newest(&all[1])["refund_of"], &newest(&all[1])["other_name"]],
+            [&paid["id"], &json!("Asha")]
+        );
+        assert_eq!(asha.ok("/v1/holds", &bill(&all))["shares"][1]["has_declined"], true);
+
+        assert_eq!(meena.ok("/v1/holds", &with(bill(&all), "attempt", 1))["state"], "open");
+        let paths = [ravi, meena].map(|payer| (payer, request(payer, "accept")));
+        thread::scope(|scope| {
+            for (payer, path) in paths.iter().chain(&paths) {
+                scope.spawn(move || payer.ok(path, &json!({})));
+            }
+        });
+        assert_eq!(balances(bank, &all), [1_500, 800, 700]);
+        assert_eq!(asha.ok("/v1/holds", &with(bill(&all), "attempt", 2))["state"], "paid");
+        assert_eq!(ravi.post(&format!("{path}/cancel"), &json!({})).1["code"], "request-over");
+        assert_eq!(newest(&all[2]).get("held_until"), None);
+        let came = newest(&all[0]);
+        assert_eq!(
+            [&came["other_name"], &came["amount_minor"]],
+            [&json!("Ravi, Meena"), &json!(500)]
+        );
+        let back = format!("/v1/payments/{}/refunds", came["id"].as_str().unwrap());
+        assert_eq!(asha.move_by("back", &back, &json!({})).1["code"], "together");
+        let today = bank.read("/v1/days")["today"].as_str().unwrap().to_owned();
+        let day = bank.read(&format!("/v1/days/{today}"))["currencies"]["INR"].clone();
+        assert_eq!([&day["transferred_minor"], &day["refunded_minor"]], [700, 200]);
+        let statement = ravi.read(&format!("/v1/accounts/all/statements/{}.json", &today[..4]));
+        assert_eq!(statement.to_string().matches("\"Asha\"").count(), 3, "{statement}");
+        assert_eq!(bank.read("/v1/holds")["holds"], json!([]));
+        audited(bank);
+    });
+    asked.await;
+    gateway.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_cannot_be_collected_is_refused_with_its_cause() {
+    let dir = tempfile::tempdir().unwrap();
+    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
+    let asked = gateway.with(move |bank| {
+        let all = three(bank, &people);
+        let [(asha, own), (ravi, account), _] = &all;
+        let share = |from: &str, minor: u64| json!({ "from": from, "amount_minor": minor });
+        let ask = |shares: Vec<Value>| {
+            asha.post("/v1/holds", &json!({ "reference": DINNER, "to": own, "shares": shares }))
+        };
+        for (shares, code) in [
+            (vec![], json!("no-shares")),
+            (vec![share(own, 5)], json!("no-shares")),
+            (vec![share(account, 0)], json!("amount")),
+            (vec![share("+91 98765 43212", 5)], json!("no-payer")),
+            (vec![share(DINNER, 5)], json!("no-payer")),
+            (vec![share(account, 5); 65], Value::Null),
+            (vec![share(account, (1 << 48) - 1); 2], Value::Null),
+        ] {
+            let (status, refused) = ask(shares);
+            assert_eq!((status / 100, &refused["code"]), (4, &code), "{refused}");
+        }
+        assert_eq!(ask(vec![share(account, 1_001)]).0, 200);
+        assert_eq!(ravi.post(&request(ravi, "accept"), &json!({})).1["code"], "funds");
+        assert_eq!(
+            asha.ok(&format!("/v1/holds/{DINNER}/cancel"), &json!({}))["state"],
+            "withdrawn"
+        );
+        assert_eq!(ravi.read("/v1/requests")["requests"], json!([]));
+    });
+    asked.await;
+    gateway.stop().await;
+}
+
+/// Nobody asks the bank anything about the hold: it finds the money in its books.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_gateway_that_starts_returns_what_has_lapsed_and_what_has_lost_its_terms() {
+    let dir = tempfile::tempdir().unwrap();
+    let home = init(&dir.path().join("bank"));
+    let (gateway, people) = Running::start_for_people(&home).await;
+    let accounts = gateway.with(move |bank| {
+        let all = three(bank, &people);
+        for reference in [DINNER, &"e".repeat(32), &"f".repeat(32)] {
+            let mut bill = bill(&all);
+            bill["reference"] = json!(reference);
+            all[0].0.ok("/v1/holds", &bill);
+            all[1].0.ok(&request(&all[1].0, "accept"), &json!({}));
+        }
+        assert_eq!(balances(bank, &all), [1_000, 400, 1_000]);
+        all.map(|(_, account)| account)
+    });
+    let [_, ravi, _] = accounts.await;
+    gateway.stop().await;
+    let (place, unused) = (place(&home).await, dir.path().join("unused"));
+    let (file, network) = (register_file(&home), home.network().unwrap().id());
+    let aged = tokio::task::spawn_blocking(move || {
+        let register = open_both(&place, &unused, &file, network).unwrap().1;
+        let holds = Drawer::<Value>::of("hold");
+        let [lapsed, lost] = [0xd1, 0xee].map(|byte| Pot::new(&[byte; 16], 0).account().0);
+        let terms = holds.get(&*register, &lapsed).unwrap().unwrap();
+        holds.swap(&*register, &lapsed, &terms, &with(terms.clone(), "until", 1)).unwrap();
+        holds.forget(&*register, &lost).unwrap();
+    });
+    aged.await.unwrap();
+    let gateway = Running::start(&home).await;
+    let returned = gateway.with(move |bank| {
+        until(bank, &format!("/v1/accounts/{ravi}"), |it| it["balance_minor"] == 800);
+        assert_eq!(bank.read("/v1/holds")["holds"].as_array().unwrap().len(), 1);
+        audited(bank);
+    });
+    returned.await;
+    gateway.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn rebuilt_books_have_the_sums_that_were_passed_on_and_return_what_was_held() {
+    let parent = tempfile::tempdir().unwrap();
+    let (dir, file) = (parent.path().join("bank"), parent.path().join("accounts.json"));
+    let (gateway, people) = Running::start_for_people(&init(&dir)).await;
+    let paid = gateway.with(move |bank| {
+        let all = three(bank, &people);
+        for (reference, payers) in [(DINNER, &all[1..]), (&"e".repeat(32), &all[2..])] {
+            let mut bill = bill(&all);
+            bill["reference"] = json!(reference);
+            all[0].0.ok("/v1/holds", &bill);
+            payers.iter().for_each(|(it, _)| _ = it.ok(&request(it, "accept"), &json!({})));
+        }
+        assert_eq!(balances(bank, &all), [1_500, 800, 400]);
+        (bank.read("/v1/accounts/export"), all)
+    });
+    let (exported, all) = paid.await;
+    gateway.stop().await;
+    let rebuilt = tokio::task::spawn_blocking(move || {
+        std::fs::write(&file, exported.to_string()).unwrap();
+        // In a database there are none of these.
+        drop(["journal", "store"].map(|gone| std::fs::remove_dir_all(dir.join(gone))));
+        drop(std::fs::remove_file(dir.join("register.sqlite")));
+        let records = parent.path().join("records");
+        std::fs::write(&records, hundi_node::container::encode([]).unwrap()).unwrap();
+        let [records, file] = [&records, &file].map(|it| it.to_str().unwrap());
+        assert_eq!(json(&dir, &["rebuild", records, "--accounts", file])["missing"], json!([]));
+        let (_process, bank) = (Process::start(&dir), connect(&dir));
+        until(&bank, "/v1/holds", |it| it["holds"] == json!([]));
+        assert_eq!(balances(&bank, &all), [1_500, 800, 700]);
+        assert_eq!(bank.read("/v1/accounts")["accounts"].as_array().unwrap().len(), 3);
+        audited(&bank);
+    });
+    rebuilt.await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_board_keeps_each_members_latest_parcel_for_customers() {
+    let dir = tempfile::tempdir().unwrap();
+    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
+    let asked = gateway.with(move |bank| {
+        let (device, _) = open(bank, "Asha", 11, 5_000, 4_000);
+        let visit = |about: &str, body: &[u8]| {
+            let at = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
+            let signature = device.inquire(people.base(), about, at).to_string();
+            let question = json!({ "author": device.author.to_string(), "at": at, "about": about, "signature": signature });
+            let request = ureq::post(format!("{}/v1/groups", people.base())).header("hundi-question", question.to_string());
+            match request.send(body) {
+                Ok(mut answer) => Ok(codec::decode::<Answer>(&answer.body_mut().read_to_vec().unwrap(), usize::MAX).unwrap()),
+                Err(ureq::Error::StatusCode(status)) => Err(status),
+                Err(error) => panic!("{error}"),
+            }
+        };
+        let question = |member: u8, stamp: u32, bytes: usize| {
+            let key = SecretKey::from_seed(&[member; 32]);
+            let sender = Sender { key: key.public(), sealing: SealingKey([member; 32]) };
+            let has = Label { group: [7; 16], sender, seen: [(sender.id(), stamp)].into(), roster: 1 };
+            let parcel = (bytes > 0).then(|| Parcel::new(has.clone(), vec![1; bytes], &key));
+            Question { has, skips: [].into(), parcel }
+        };
+        let ask = |question: &Question| visit("groups", &codec::encode(question));
+        assert_eq!(ask(&question(1, 1, 0)), Ok(Answer { parcel: None, wants: true }));
+        let latest = question(1, 3, PARCEL_BYTES_MAX);
+        for brought in [&question(1, 2, 9), &latest, &question(1, 2, 9)] {
+            assert_eq!(ask(brought).map(|it| it.wants), Ok(false));
+        }
+        assert_eq!(ask(&question(2, 1, 0)).unwrap().parcel, latest.parcel);
+        assert_eq!(ask(&question(1, 4, PARCEL_BYTES_MAX + 1)), Err(400));
+        assert_eq!(visit("groups", b"something"), Err(400));
+        assert_eq!(visit("login", &codec::encode(&question(2, 1, 0))), Err(401));
+    });
+    asked.await;
+    gateway.stop().await;
+}
