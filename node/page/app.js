@@ -9,6 +9,7 @@ import { useBank } from "/page/credited.js";
 import { Detail, Refund } from "/page/detail.js";
 import { ask, brought, enter, onNews, phone, table, watch } from "/page/device.js";
 import { Evening } from "/page/evening.js";
+import { Groups, tendGroups, wantedGroup } from "/page/groups.js";
 import { History } from "/page/history.js";
 import { Home } from "/page/home.js";
 import { Again, Digits, Join, Newcomer, Unusable } from "/page/join.js";
@@ -33,7 +34,7 @@ const SAME_PURCHASE_S = 600;
 /** So long a line may take to come, or to come back, before anybody reads that there is none; milliseconds. */
 const AWAY_AFTER = 3000;
 
-const SCREENS = { Account, Again, Ask, Asked, Collect, Confirm, Detail, Digits, Evening, History, Home, Laptop, Limit, Lock, Online, Pay, People, Person, Poster, Refund, Village };
+const SCREENS = { Account, Again, Ask, Asked, Collect, Confirm, Detail, Digits, Evening, Groups, History, Home, Laptop, Limit, Lock, Online, Pay, People, Person, Poster, Refund, Village };
 
 /** Screens at which somebody waits for a payment. */
 const AWAITING = ["Ask", "Collect", "Poster", "Online"];
@@ -41,6 +42,7 @@ const AWAITING = ["Ask", "Collect", "Poster", "Online"];
 /** Where somebody was, or wants to go. */
 function beginning() {
   if (brought.request) return { screen: "Pay", scanned: brought.request };
+  if (wantedGroup()) return { screen: "Groups", ...wantedGroup() };
   const sale = openSale();
   return sale ? { screen: "Ask", ...sale } : { screen: "Home" };
 }
@@ -116,6 +118,7 @@ function Wallet() {
     return () => clearInterval(timer);
   }, [device.state]);
   useEffect(() => { if (device.state === "open" && known?.own?.joined) callBoxes(); }, [device, known?.own?.joined]);
+  useEffect(() => { if (known?.own?.joined) tendGroups(); }, [known?.own?.joined]);
   useEffect(() => learn(bank.account?.box), [bank.account?.box]);
   useEffect(() => {
     // On a table another phone's code is held to this one's camera.

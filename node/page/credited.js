@@ -3,6 +3,7 @@
 
 import { useEffect, useMemo, useState } from "/page/vendor/preact.js";
 import { ask } from "/page/device.js";
+import { billOf } from "/page/groups.js";
 import { answer } from "/page/online.js";
 
 /** Where the list is kept, and from when on the bank is asked for it the next time. */
@@ -42,8 +43,8 @@ function keep(all) {
 const STATES = { settled: "settled", contested: "contested", submitted: "delivered", provisional: "delivered", header_only: "delivered" };
 
 /** A payment of the bank's list as a device has them. It has an `id` only there. */
-const asPayment = (currency) => ({ id, at, direction, kind, standing, amount_minor, other, other_name, memo, request, refund_of }) =>
-  ({ ref: id, direction, kind, state: STATES[standing], amount_minor, currency, time: at, counterparty: other ?? undefined, name: other_name ?? undefined, memo: memo ?? "", request, refund_of });
+const asPayment = (currency) => ({ id, at, direction, kind, standing, amount_minor, other, other_name, memo, request, refund_of, hold, held_until }) =>
+  ({ ref: id, direction, kind, state: held_until ? "held" : STATES[standing], hold, held_until, amount_minor, currency, time: at, counterparty: other ?? undefined, name: other_name ?? undefined, memo: memo ?? billOf(hold)?.title ?? "", request, refund_of });
 
 /** What the bank tells, in place of what was known since `from`. This phone knows more of what it has ordered itself. */
 function merge(before, told, from) {

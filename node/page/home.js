@@ -95,6 +95,7 @@ export function Home(all) {
   const told = isTold && html`<${Received} ...${all} name=${name}>${evening}</${Received}>`;
   const waits = cards(all);
   const history = html`<button class="text" onClick=${() => go("History")}>${say("history")}</button>`;
+  const groups = own && html`<button class="text aside" onClick=${() => go("Groups")}>${say("groups")}</button>`;
   const pay = (kind) => html`<button class=${kind} onClick=${() => go("Pay")}><${Icon} name="scan" />${say("pay")}</button>`;
   const getPaid = (kind, then) => html`<button class=${kind} onClick=${then}><${Icon} name="code" />${say("get-paid")}</button>`;
   if (!types) {
@@ -102,7 +103,7 @@ export function Home(all) {
       <div class="body"><${Problem} text=${problem} />${waits}
         ${isAway && html`<p class="away"><${Icon} name=${isNear ? "box" : "off"} />${say(`${isNear ? "near" : "away"}${balance.can_pay_in_parts_minor > 0 ? "" : "-empty"}`)}</p>`}
         ${list.length === 0 && !isAway && html`<${Ways} isEmpty=${(account ? spendable(account, balance) : balance.left_minor) === 0} />`}
-        <div><div class="head"><h2>${list.length > 0 && say("last")}<span class="unseen">${list.length === 0 && say("last")}</span></h2>${history}</div>
+        <div><div class="head"><h2>${list.length > 0 && say("last")}<span class="unseen">${list.length === 0 && say("last")}</span></h2>${groups}${history}</div>
           ${list.slice(0, SHOWN - Math.min(waits.length, 2)).map((it) => html`<${Row} payment=${it} go=${go} isDated />`)}</div></div>
       <${Dock}>${getPaid("or", () => go("Home", { keypad: true }))}${pay("do")}</${Dock}></section>`;
   }
@@ -113,7 +114,7 @@ export function Home(all) {
   // Whatever comes and goes above, no key moves under a finger.
   return html`<section class="screen till">${!isTold && html`<${Toast} arrived=${arrived} />`}
     <div class="above">${told || html`${cover}
-      <div class="body">${waits}<div class="head">${list[0] && waits.length === 0 ? html`<${Row} payment=${list[0]} go=${go} isDated />` : html`<span />`}${history}</div></div>
+      <div class="body">${waits}<div class="head">${list[0] && waits.length === 0 ? html`<${Row} payment=${list[0]} go=${go} isDated />` : groups || html`<span />`}${history}</div></div>
       <div class="middle"><${Sum} as="h1" text=${typing(text, currency)} aria-live="polite" />
         <input class="plain" aria-label=${say("what-for")} placeholder=${say("what-for")} maxlength="60" value=${memo} onInput=${(it) => setMemo(it.target.value)} />
         <${Problem} text=${problem} /></div>`}</div>

@@ -39,7 +39,7 @@ export function Limit({ own, balance, account, payments, go, look }) {
           <button class="or" onClick=${wish}>${say("ask-bank")}</button></div>`}
         <${Problem} text=${problem || (!asked && last?.reason)} /></div>
       ${own && html`<div>${leads("Account", say("account"), account && money(account.balance_minor, currency))}${leads("Lock", say("lock"), say(isLocked() ? "on" : "off"))}
-        ${leads("Village", say("box"), own.boxes.length > 0 && say("box-in-reach"))}</div>`}
+        ${leads("Groups", say("groups"))}${leads("Village", say("box"), own.boxes.length > 0 && say("box-in-reach"))}</div>`}
       <${FirstScreen} /></div>
     <${Dock}><${Back} go=${go} /></${Dock}></section>`;
 }

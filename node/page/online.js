@@ -49,7 +49,8 @@ export function draft({ request, payee, name, memo, currency }, uri, minor, { ac
 }
 
 /** The same for what somebody has asked for at the counter: the payment will have the request's number. */
-export const draftAsked = ({ id, name, memo, currency, amount_minor }) => ({
+export const draftAsked = ({ id, name, memo, currency, amount_minor, hold, expires }) => ({
+  ...(hold && { hold: hold.reference, held_until: expires }),
   key: id, path: `/v1/requests/${id}/accept`, order: {}, name, memo, currency, time: Math.floor(Date.now() / 1000),
   amount_minor, returned_minor: 0, direction: "out", kind: "payment", state: "signed",
 });
@@ -61,7 +62,7 @@ export async function atCounter(path, order, key) {
 }
 
 /** Why the bank refuses. Its counter and this device mean different things by some words. */
-const why = ({ code, detail }) => (has(`counter-${code}`) ? say(`counter-${code}`) : detail);
+export const why = ({ code, detail }) => (has(`counter-${code}`) ? say(`counter-${code}`) : detail);
 
 /** Sends it and tells what came of it: `{ paid }`, what is `wrong` with it, or nothing where nobody knows yet. */
 async function send(payment) {
@@ -74,13 +75,15 @@ async function send(payment) {
     return { wrong: refused.status ? why(refused) : say("not-reached"), isBarred: refused.code === "no-login" };
   }
   const keep = (sent) => save([...others(payment), ...(sent ? [sent] : [])]);
-  const order = ({ key, order, path = "/v1/payments", amount_minor: minor }) => payFromPurse(order, (order) => ask("/v1/counter", { path, token: login.token, key, order }), minor);
+  // A gateway of an earlier release knows no shares, also none that another one has taken.
+  const unknown = (refused) => Promise.reject(kept?.held_until > Date.now() / 1000 && refused.status === 404 ? { status: 0 } : refused);
+  const order = ({ key, order, path = "/v1/payments", amount_minor: minor }) => payFromPurse(order, (order) => ask("/v1/counter", { path, token: login.token, key, order }), minor).catch(unknown);
   // What cannot be kept could not be asked for again.
   const { done, refused, isClear, isFull } = await sendOnce({ kept, fresh: payment, keep, send: order }).catch(() => ({ isFull: true }));
   if (isFull) return { wrong: say("device-full") };
   if (refused) return isClear ? { wrong: why(refused) } : {};
   keep(undefined);
-  return { paid: { ...payment, order: undefined, ref: done.id, name: done.to_name, time: done.at, state: "settled" } };
+  return { paid: { ...payment, order: undefined, ref: done.id, name: done.to_name, time: done.at, state: payment.hold ? "held" : "settled" } };
 }
 
 /** Sends one such payment, for the first time or once more. */
@@ -95,8 +98,10 @@ export function Online({ payment, credits, own, balance, go, settle, answered })
     setState(came);
   };
   useEffect(() => { pay(); }, []);
-  if (paid) return html`<${Paid} payment=${paid} own=${own} balance=${balance} more=${say("paid-online")} go=${go} />`;
-  if (isBusy) return html`<${Sealed} payment=${payment} mine=${balance.name} />`;
+  // A share is not paid before all are.
+  useEffect(() => { if (paid?.hold) go("Detail", { payment: paid, isFresh: true }); }, [Boolean(paid)]);
+  if (paid && !paid.hold) return html`<${Paid} payment=${paid} own=${own} balance=${balance} more=${say("paid-online")} go=${go} />`;
+  if (isBusy || paid) return html`<${Sealed} payment=${payment} mine=${balance.name} />`;
   return html`<section class="screen"><${Bar} title="${day(payment.time)}, ${clock(payment.time)}" />
     <${Slip} name=${called(payment)}><div class="lines" role="status"><${Yet}>${wrong ? `✕ ${say("nothing")}` : `◔ ${say("no-answer")}`}</${Yet}>
       <${Sum} minor=${payment.amount_minor} currency=${payment.currency} kind=${wrong ? "gone" : ""} /><p>${payment.memo}</p>${!wrong && html`<p class="soft">${say("no-answer-why")}</p>`}</div>

@@ -3,6 +3,7 @@
 import { html, useRef, useState } from "/page/vendor/preact.js";
 import { Problem, Scanner, isPayment } from "/page/codes.js";
 import { ask } from "/page/device.js";
+import { billOf, isInvitation } from "/page/groups.js";
 import { isLogin } from "/page/laptop.js";
 import { isLocked, unlock } from "/page/lock.js";
 import { draft, draftAsked, isOfBank, unanswered, useAccount } from "/page/online.js";
@@ -12,7 +13,7 @@ import { isFull, keep, ownName, people } from "/page/people.js";
 import { spendable } from "/page/purse.js";
 import { Slip } from "/page/slip.js";
 import { isBox, learn } from "/page/village.js";
-import { clock, money, readSum, say, sign } from "/page/words.js";
+import { clock, date, money, readSum, say, sign } from "/page/words.js";
 
 /** Finds a payee's request. What was `scanned` has come as a link, or from a table. */
 export function Pay({ own, go, scanned }) {
@@ -22,6 +23,7 @@ export function Pay({ own, go, scanned }) {
     if (text.startsWith("WIFI:")) throw new Error(say("box-wifi-code"));
     if (isLogin(text)) go("Laptop", { code: text.trim() });
     else if (isPayment(text)) go("Collect", { scanned: all, isPayer: true });
+    else if (own && isInvitation(text)) go("Groups", { invitation: text });
     else if (own && isBox(text)) go("Village", { scanned: text });
     else go("Confirm", { uri: text, asked: await ask("/v1/requests/read", { uri: text }) });
     return true;
@@ -48,14 +50,16 @@ const Place = () => html`<p class="place">${say("place")}</p>`;
 /** Somebody has asked at the bank's counter. */
 export function Asked({ request, account, balance, go }) {
   const [problem, setProblem] = useState("");
-  const { name, memo, amount_minor: minor, currency } = request;
+  const { name, amount_minor: minor, currency, hold } = request;
+  const memo = billOf(hold?.reference)?.title ?? request.memo;
   const lacks = account && minor > spendable(account, balance);
   const hint = !account ? say("not-reached") : lacks && say("above-account", { sum: money(spendable(account, balance), currency) });
   return html`<section class="screen"><${Bar} title=${say("pay-it")}><${Have} account=${account} balance=${balance} /></${Bar}>
     <${Slip} name=${name} checked=${say("name-checked")}><${Sum} minor=${minor} currency=${currency} /><p>${memo}</p>
+      ${hold && html`<p class="soft small">${say("held", { day: date(request.expires) })}</p>`}
       <${Problem} text=${problem || hint} />${!hint && html`<${Place} />`}</${Slip}>
     <${Dock}><${Back} go=${go} text=${say("not-now")} />
-      ${hint ? html`<${Gap} />` : html`<${Sign} minor=${minor} text=${say("pay-sum", { sum: money(minor, currency) })} pay=${() => go("Online", { payment: draftAsked(request) })} failed=${setProblem} />`}</${Dock}></section>`;
+      ${hint ? html`<${Gap} />` : html`<${Sign} minor=${minor} text=${say("pay-sum", { sum: money(minor, currency) })} pay=${() => go("Online", { payment: draftAsked({ ...request, memo }) })} failed=${setProblem} />`}</${Dock}></section>`;
 }
 
 /** Whoever has not answered may only have missed the code: nobody pays twice for that. */

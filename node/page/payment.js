@@ -46,7 +46,9 @@ export function sureness(payment) {
   const side = direction === "in" ? "in" : "out";
   // What its payee has refused is nobody's income, whatever the bank did before it heard of that.
   if (verdict?.startsWith("Refused")) return { marks: "✕", text: say("nothing"), ended: true };
+  if (payment.hold && payment.returned_minor > 0) return { marks: "✕", text: say("share-back"), ended: true };
   if (state === "settled") return { marks: "●●●", sure: true, text: say(`settled-${side}`) };
+  if (state === "held") return { marks: "◔", text: say("held", { day: date(payment.held_until) }) };
   if (state === "contested" || unsure) return { marks: "!", disputed: true, text: say("contested") };
   if (state === "received") {
     const marks = by ? "●●○" : "●○○";

@@ -2,6 +2,7 @@
 
 import { html, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
+import { billOf } from "/page/groups.js";
 import { atCounter, unanswered } from "/page/online.js";
 import { Icon, Seal } from "/page/parts.js";
 import { called, isUrgent, sureness, waitsForPayee } from "/page/payment.js";
@@ -15,8 +16,11 @@ const Card = ({ name, mark, text, children }) =>
 /** Somebody has asked for money at the bank's counter. */
 function Asks({ request, answered, go }) {
   const [problem, setProblem] = useState("");
-  const decline = () => atCounter(`/v1/requests/${request.id}/decline`, {}).then(() => answered(request), ({ status, message }) => setProblem(status ? message : say("not-reached")));
-  const text = say("asks", { name: request.name, sum: money(request.amount_minor, request.currency) });
+  const { hold } = request;
+  const decline = () => (!hold || confirm(say("share-no-sure"))) && atCounter(`/v1/requests/${request.id}/decline`, {}).then(() => answered(request), ({ status, message }) => setProblem(status ? message : say("not-reached")));
+  const [name, sum] = [request.name, money(request.amount_minor, request.currency)];
+  const share = () => html`${billOf(hold.reference)?.title ?? say("asks-share", { name })}: ${sum}<br />${say("so-many-paid", { paid: hold.paid, all: hold.shares })}`;
+  const text = hold ? share() : say("asks", { name, sum });
   return html`<${Card} name=${request.name} text=${text}><button class="or" onClick=${decline}>${say("no")}</button>
     <button class="do" onClick=${() => go("Asked", { request })}>${say("pay-it")}</button></${Card}><${Problem} text=${problem} />`;
 }

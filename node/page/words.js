@@ -15,6 +15,9 @@ export async function speak(wanted = localStorage.getItem(CHOSEN)) {
   document.documentElement.lang = language;
 }
 
+/** Adds the words of a part of the page that comes later. */
+export const learnWords = async (folder) => Object.assign(words, await (await fetch(`${folder}/${language}.json`)).json());
+
 /** Switches to the next language, for good. */
 export async function switchLanguage() {
   const next = after(language);

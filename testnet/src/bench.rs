@@ -17,6 +17,7 @@ pub mod disk;
 pub mod drawing;
 mod facts;
 pub mod figures;
+pub mod group;
 pub mod growth;
 pub mod measure;
 pub mod phone;

@@ -22,6 +22,7 @@ mod event;
 pub mod fault;
 mod gateway;
 pub mod graph;
+pub mod groups;
 mod identity;
 pub mod limits;
 mod many;

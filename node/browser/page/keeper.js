@@ -1,11 +1,36 @@
-// Keeps the page whole for times without a network: all files of one version, or those of the one before.
+// Keeps the page whole for times without a network: all files of one version, or those of the one before. The files of groups come
+// `later`, all together, when somebody first opens one.
 
-const { version, files } = "THE SET";
+const { version, files, later } = "THE SET";
 const KEPT = `hundi-${version}`;
 
+const fresh = (file) => new Request(file, { cache: "reload" });
+let coming = null;
+
+/** Only those of this version: the others would not fit the wallet. */
+function keepLater() {
+  const keep = async () => {
+    const kept = await caches.open(KEPT);
+    for (const file of later) {
+      if (await kept.match(file)) continue;
+      const answer = await fetch(fresh(file));
+      if (answer.headers.get("hundi-page") !== version) {
+        await answer.body.cancel();
+        throw new Error("the bank has another version of the page");
+      }
+      await kept.put(file, answer);
+    }
+  };
+  return (coming ??= keep().finally(() => { coming = null; }));
+}
+
 self.addEventListener("install", (event) => {
-  const fresh = files.map((file) => new Request(file, { cache: "reload" }));
-  event.waitUntil(caches.open(KEPT).then((kept) => kept.addAll(fresh)));
+  const install = async () => {
+    await (await caches.open(KEPT)).addAll(files.map(fresh));
+    // Whoever has had groups has them in the next version, also without a network.
+    if (await caches.match("/page/groups/app.js")) await keepLater();
+  };
+  event.waitUntil(install());
 });
 
 self.addEventListener("activate", (event) => {
@@ -17,12 +42,13 @@ self.addEventListener("activate", (event) => {
   event.waitUntil(forget());
 });
 
-// Said by a page that begins: no payment is open then.
-self.addEventListener("message", () => self.skipWaiting());
+// Said by a page that has loaded groups before anybody kept it; or by one that begins: no payment is open then.
+self.addEventListener("message", (event) => (event.data === "groups" ? event.waitUntil(keepLater()) : self.skipWaiting()));
 
 self.addEventListener("fetch", (event) => {
   const { pathname, origin } = new URL(event.request.url);
-  if (event.request.method !== "GET" || origin !== self.location.origin || !files.includes(pathname)) return;
-  const find = async () => (await (await caches.open(KEPT)).match(pathname)) ?? fetch(event.request);
+  if (event.request.method !== "GET" || origin !== self.location.origin || ![...files, ...later].includes(pathname)) return;
+  const held = async () => (await caches.open(KEPT)).match(pathname);
+  const find = async () => (await held()) ?? (later.includes(pathname) ? keepLater().then(held, () => new Response(null, { status: 503 })) : fetch(event.request));
   event.respondWith(find());
 });

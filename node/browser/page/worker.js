@@ -133,7 +133,7 @@ const phone = () => tell({ ask: { path: "/v1/phone" } }).answer;
 
 /** Asks the bank's gateway itself. */
 async function askBank(path, body, headers = {}) {
-  const request = { signal: AbortSignal.timeout(PATIENCE) };
+  const request = { headers, signal: AbortSignal.timeout(PATIENCE) };
   if (body) Object.assign(request, { method: "POST", headers: { "content-type": "application/json", ...headers }, body: JSON.stringify(body) });
   const answer = await fetch(path, request);
   const said = await answer.json();
@@ -269,7 +269,7 @@ async function answer({ path, body }) {
   if (path === "/v1/join") return { answer: await join(body.invitation) };
   if (path === "/v1/logins/device") return { answer: await logIn() };
   if (path === "/v1/counter") return { answer: await atCounter(body) };
-  const { answer, refused } = tell({ ask: { path, body } });
+  const { answer, refused } = tell(path === "/v1/question" ? { question: body } : { ask: { path, body } });
   return { answer, refused };
 }
 

@@ -1,6 +1,7 @@
 //! What a phone that is a page costs its owner: kilobytes once, and waiting. Real browsers, a real gateway on the same
 //! machine; each time once more with a sixth of the processor, as a cheap phone has it.
 
+use super::group::Large;
 use crate::browser::{Driver, Window};
 use crate::counter::Counter;
 use crate::town::expect::Expectations;
@@ -19,14 +20,18 @@ use std::time::Instant;
 const ROUNDS: usize = 5;
 /// By how much a cheap phone is slower.
 const SLOWER: u32 = 6;
-/// What is to hold, at the full speed of this machine.
-const GOALS: [(&str, u64); 6] = [
+/// What is to hold.
+const GOALS: [(&str, u64); 10] = [
     ("core_kb", 300),
     ("page_kb", 450),
     ("start_ms", 500),
     ("accepted_ms", 1_500),
     ("paid_ms", 300),
     ("box_ms", 300),
+    ("group_kb", 200),
+    ("merge_next_ms_slow", 50),
+    ("merge_crossed_ms_slow", 50),
+    ("merge_away_ms_slow", 50),
 ];
 /// Pictures of a camera in a second, and how many see each code.
 const PICTURES_PER_S: u64 = 30;
@@ -47,9 +52,11 @@ pub struct PhoneArgs {
 pub fn run() -> Result<Report> {
     let progress = Progress::new(Instant::now());
     let mut figures = BTreeMap::new();
-    let (core, page) = sizes(&paths::page().map_err(anyhow::Error::from)?)?;
-    figures.insert("core_kb".to_owned(), core);
-    figures.insert("page_kb".to_owned(), page);
+    let large = Large::new()?;
+    let [core, page, groups] = sizes(&paths::page().map_err(anyhow::Error::from)?)?;
+    let group = large.whole.len().div_ceil(1024) as u64;
+    let sizes = [("core_kb", core), ("page_kb", page), ("groups_kb", groups), ("group_kb", group)];
+    figures.extend(sizes.map(|(name, kb)| (name.to_owned(), kb)));
     let counter = Counter::open()?;
     let driver = Driver::start()?;
     let ravi = counter.welcome(&driver, "Ravi's Tea", false)?;
@@ -61,6 +68,8 @@ pub fn run() -> Result<Report> {
         for window in [&ravi, &asha] {
             window.command("Emulation.setCPUThrottlingRate", &json!({ "rate": rate }))?;
         }
+        let merged = large.merge(&ravi)?.into_iter();
+        figures.extend(merged.map(|(case, ms)| (format!("merge_{case}_ms{ending}"), ms)));
         let mut measure = |name: &str, one: &dyn Fn() -> Result<u64>| -> Result<()> {
             let mut all = (0..ROUNDS).map(|_| one()).collect::<Result<Vec<u64>>>()?;
             all.sort_unstable();
@@ -90,9 +99,9 @@ pub fn run() -> Result<Report> {
     Ok(Report { facts, expectations, elapsed_ms, ..Report::default() })
 }
 
-/// Kilobytes of the device and of the whole page, as a proxy compresses them.
-fn sizes(page: &Path) -> Result<(u64, u64)> {
-    let (mut core, mut all) = (0, 0);
+/// Kilobytes of the device, of the whole wallet, and of what comes with the first group, as a proxy compresses them.
+fn sizes(page: &Path) -> Result<[u64; 3]> {
+    let [mut core, mut all, mut groups] = [0; 3];
     let mut folders = vec![page.to_owned()];
     while let Some(folder) = folders.pop() {
         for entry in std::fs::read_dir(&folder).with_context(|| format!("{}", folder.display()))? {
@@ -107,11 +116,12 @@ fn sizes(page: &Path) -> Result<(u64, u64)> {
             let mut packed = Vec::new();
             let params = brotli::enc::BrotliEncoderParams::default();
             brotli::BrotliCompress(&mut std::fs::read(&path)?.as_slice(), &mut packed, &params)?;
-            all += packed.len() as u64;
+            *if path.starts_with(page.join("groups")) { &mut groups } else { &mut all } +=
+                packed.len() as u64;
             core += if path.ends_with("hundi.wasm") { packed.len() as u64 } else { 0 };
         }
     }
-    Ok((core.div_ceil(1024), all.div_ceil(1024)))
+    Ok([core, all, groups].map(|bytes: u64| bytes.div_ceil(1024)))
 }
 
 fn number(said: &Value) -> Result<u64> {

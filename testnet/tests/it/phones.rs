@@ -2,6 +2,7 @@
 //! Real browsers, a real gateway. They need `hundi-testnet page` first, as `testnet/test.sh` does it.
 
 mod dead_ends;
+mod groups;
 mod moments;
 mod village;
 

@@ -1,11 +1,11 @@
 //! The experiments of the benches, small: news reaches everybody, a cheat costs no more than the
 //! rule says, and a village's bench says what held.
 
-use hundi_testnet::sim::couriers;
 use hundi_testnet::sim::graph::Shape;
 use hundi_testnet::sim::partitions::{self, Pattern};
 use hundi_testnet::sim::spread::{self, Links, Setting};
 use hundi_testnet::sim::ways::Village;
+use hundi_testnet::sim::{couriers, groups};
 use serde_json::Value;
 use std::process::Command;
 
@@ -99,4 +99,11 @@ fn the_bench_of_spreading_draws_what_it_measured() {
     assert_eq!(report["losses"].as_array().unwrap().len(), 4);
     assert!(std::fs::read_to_string(&plot).unwrap().contains("<polyline"));
     assert!(std::fs::read_to_string(&page).unwrap().contains("](spread.svg)"));
+}
+
+#[test]
+fn people_in_a_group_agree_in_the_end_and_each_bill_is_paid_once_or_returns() {
+    let outcomes: Vec<_> = (1..=6).map(|seed| groups::run(seed).unwrap()).collect();
+    println!("{outcomes:?}");
+    assert!(outcomes.iter().any(|it| it.paid > 0 && it.returned > 0 && it.disputed > 0));
 }

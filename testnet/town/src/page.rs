@@ -5,7 +5,8 @@ use crate::town::paths;
 use anyhow::{Context, Result, bail, ensure};
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use hundi_node::pages::WALLET;
+use hundi_node::pages::{Page, WALLET};
+use include_dir::include_dir;
 use std::fs;
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -19,26 +20,32 @@ const LEVEL: u32 = 9;
 const PACKED_BYTES_MIN: usize = 1024;
 
 /// What a phone has besides, and instead, of the wallet's files.
-const OWN: &[(&str, &[u8])] = &[
-    ("device.js", include_bytes!("../../../node/browser/page/device.js")),
-    ("worker.js", include_bytes!("../../../node/browser/page/worker.js")),
-    ("call.js", include_bytes!("../../../node/browser/page/call.js")),
-    ("courier.js", include_bytes!("../../../node/browser/page/courier.js")),
-    ("keeper.js", include_bytes!("../../../node/browser/page/keeper.js")),
-    ("manifest.webmanifest", include_bytes!("../../../node/browser/page/manifest.webmanifest")),
-];
+static OWN: Page = Page(include_dir!("$CARGO_MANIFEST_DIR/../../node/browser/page"));
+/// What it loads when somebody opens a group.
+static GROUPS: Page = Page(include_dir!("$CARGO_MANIFEST_DIR/../../node/groups/page"));
+/// The packages that are compiled, and their files.
+const MODULES: [(&str, &str); 2] =
+    [("hundi-browser", "hundi.wasm"), ("hundi-groups", "groups/groups.wasm")];
+/// Automerge asks for randomness, of which a browser gives a module none: node/groups/src/exports.rs answers.
+const RANDOMNESS: &str =
+    r#"target.wasm32-unknown-unknown.rustflags=['--cfg', 'getrandom_backend="custom"']"#;
 
 /// Makes the page in `dir`, or brings it up to date. Cargo compiles in a folder of its own, so that nobody waits for it.
 ///
 /// # Errors
 /// When it cannot be compiled or written.
 pub fn make(dir: &Path) -> Result<()> {
-    let code = compile(&paths::page_build()?)?;
     let fresh = dir.with_file_name(format!("page-{}", std::process::id()));
-    let code = fs::read(&code).with_context(|| format!("cannot read {}", code.display()))?;
-    let shared = WALLET.files().into_iter();
-    let own = OWN.iter().copied().chain([("hundi.wasm", code.as_slice())]);
-    for (name, bytes) in shared.chain(own) {
+    for (package, name) in MODULES {
+        let code = compile(package, &paths::page_build()?)?;
+        let code = fs::read(&code).with_context(|| format!("cannot read {}", code.display()))?;
+        write(&fresh.join(name), &code)?;
+    }
+    let files =
+        [(&WALLET, ""), (&OWN, ""), (&GROUPS, "groups/")].into_iter().flat_map(|(page, folder)| {
+            page.files().into_iter().map(move |(name, bytes)| (format!("{folder}{name}"), bytes))
+        });
+    for (name, bytes) in files {
         let script = str::from_utf8(bytes).ok().filter(|_| name.ends_with(".js")).map(bare);
         write(&fresh.join(name), script.as_ref().map_or(bytes, String::as_bytes))?;
     }
@@ -80,19 +87,11 @@ fn write(path: &Path, bytes: &[u8]) -> Result<()> {
     fs::write(&packed, packer.finish()?).with_context(failed)
 }
 
-fn compile(target: &Path) -> Result<PathBuf> {
+fn compile(package: &str, target: &Path) -> Result<PathBuf> {
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let mut command = Command::new(&cargo);
-    command.args([
-        "rustc",
-        "--profile",
-        "page",
-        "--target",
-        TARGET,
-        "--package",
-        "hundi-browser",
-        "--lib",
-    ]);
+    command.args(["rustc", "--profile", "page", "--target", TARGET, "--config", RANDOMNESS]);
+    command.args(["--package", package, "--lib"]);
     command
         .arg("--manifest-path")
         .arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../Cargo.toml"));
@@ -106,14 +105,21 @@ fn compile(target: &Path) -> Result<PathBuf> {
             "the page is not compiled: see above. `rustup target add {TARGET}` brings what browsers need"
         );
     }
-    let code = target.join(TARGET).join("page/hundi_browser.wasm");
+    let code = target.join(TARGET).join(format!("page/{}.wasm", package.replace('-', "_")));
     ensure!(code.is_file(), "{} is missing", code.display());
     Ok(code)
 }
 
 #[cfg(test)]
 mod tests {
-    use super::bare;
+    use super::{GROUPS, WALLET, bare};
+
+    #[test]
+    fn groups_have_all_their_words_in_every_language_of_the_wallet() {
+        let languages = GROUPS.languages();
+        assert!(languages.iter().map(|it| it.0).eq(WALLET.languages().iter().map(|it| it.0)));
+        assert!(languages.iter().all(|(_, words)| words.keys().eq(languages[0].1.keys())));
+    }
 
     #[test]
     fn a_script_loses_its_comments_and_no_code() {

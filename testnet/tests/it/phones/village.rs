@@ -19,10 +19,10 @@ use std::os::fd::AsFd;
 use std::process::Command;
 
 /// Two addresses of boxes, and one that is not private.
-const BOXES: [&str; 3] = ["10.77.0.1", "10.77.0.3", "192.0.2.1"];
+pub(super) const BOXES: [&str; 3] = ["10.77.0.1", "10.77.0.3", "192.0.2.1"];
 
 /// The namespaces of phones and of boxes; gone when dropped.
-struct Street([String; 2]);
+pub(super) struct Street([String; 2]);
 
 fn ip(arguments: &str) {
     let output = Command::new("ip").args(arguments.split_whitespace()).output().unwrap();
@@ -32,7 +32,7 @@ fn ip(arguments: &str) {
 
 impl Street {
     /// Lays it, and has somebody play among the phones.
-    fn play(test: &str, play: impl FnOnce(&Self) + Send) {
+    pub(super) fn play(test: &str, play: impl FnOnce(&Self) + Send) {
         let street = Self([0, 1].map(|side| format!("hundi-{test}-{}-{side}", std::process::id())));
         let [phones, boxes] = &street.0;
         street.0.iter().for_each(|name| ip(&format!("netns add {name}")));
@@ -55,7 +55,7 @@ impl Street {
         std::thread::scope(|scope| scope.spawn(there).join().unwrap())
     }
 
-    fn at_box<T: Send>(&self, work: impl FnOnce() -> anyhow::Result<T> + Send) -> T {
+    pub(super) fn at_box<T: Send>(&self, work: impl FnOnce() -> anyhow::Result<T> + Send) -> T {
         self.on(1, work).unwrap()
     }
 }

@@ -1,0 +1,119 @@
+// A bill while its people edit it: what it is for, who gets the money, and who pays how much.
+
+import { html } from "/page/vendor/preact.js";
+import { Scanner } from "/page/codes.js";
+import { ask } from "/page/device.js";
+import { Held, isRunning, standing, useHolds } from "/page/groups/hold.js";
+import { Field, News, Screen, nameOf, typed, useTrying } from "/page/groups/parts.js";
+import { view } from "/page/groups/store.js";
+import { Bar, Gap } from "/page/parts.js";
+import { bankNow, called } from "/page/payment.js";
+import { money, readSum, say, sign } from "/page/words.js";
+
+const SPLITS = ["equal", "items", "shares"];
+
+/** No sum is nothing: a bill then is what its items add up to. */
+const sumOf = (text, currency) => (text.trim() ? readSum(text, currency) : 0);
+
+export function NewBill({ id, group, own, balance: { currency }, edit, open }) {
+  const [problem, trying] = useTrying();
+  const submit = trying(async ({ target: { elements } }) => {
+    if (!elements.title.value.trim()) throw new Error(say("g-say-what"));
+    await edit({ add: { title: elements.title.value, minor: sumOf(elements.sum.value, currency), at: Math.floor(bankNow(own)) } });
+    const mine = (await view(id)).group.bills.find((it) => it.id.endsWith(group.me.slice(0, 8)));
+    open("Bill", { id, billId: mine.id });
+  });
+  return html`<${Screen} title=${say("g-new-bill")} problem=${problem} back=${() => open("Group", { id })} submit=${submit} button=${html`<button class="do">${say("g-split-it")}</button>`}>
+    <label><span class="small">${say("g-title")}</span><input name="title" maxlength="80" placeholder=${say("g-title-like")} /></label>
+    <label><span class="small">${say("how-much", { currency: sign(currency) })}</span><input name="sum" class="large" inputmode="decimal" /></label></${Screen}>`;
+}
+
+/** A shop that is paid by all: any of its codes says who it is. */
+export function Shop({ id, billId, change, open }) {
+  const back = () => open("Bill", { id, billId });
+  const read = async (uri) => {
+    const asked = await ask("/v1/requests/read", { uri });
+    await change({ to_shop: { device: asked.payee, name: called(asked) } });
+    back();
+    return true;
+  };
+  return html`<section class="screen"><${Bar} title=${say("g-to-shop")} />
+    <${Scanner} read=${read} begin=${say("scan")} start><button class="or" onClick=${back}>${say("back")}</button></${Scanner}></section>`;
+}
+
+/** Two have written different things at once: both stay until somebody chooses. */
+function Dispute({ dispute: { what, texts }, group, bill, currency, choose }) {
+  const [kind, of, part] = what.split("/");
+  const item = bill.items.find((it) => it.id === of)?.name;
+  const subject = kind === "i" ? [item, what.split("/")[3] && nameOf(group, what.split("/")[3])].filter(Boolean).join(", ") : kind === "w" ? nameOf(group, of) : say(`g-about-${kind}`);
+  const shown = (text) => {
+    if (kind === "sum" || part === "price") return money(Number(text), currency);
+    if (kind === "to") return text.includes(" ") ? text.slice(text.indexOf(" ") + 1) : nameOf(group, text);
+    if (kind === "w" || part === "w") return text === "0" ? say("g-no-part") : kind === "w" ? `× ${text}` : "✓";
+    return kind === "split" ? say(`g-${text}`) : text;
+  };
+  return html`<div class="steps problem" role="status"><p><b>${say("g-dispute", { what: subject })}</b></p>
+    ${texts.map(({ by, text }) => html`<button class="or" onClick=${choose({ agree: [what, text] })}>${nameOf(group, by)}: ${shown(text)}</button>`)}</div>`;
+}
+
+function Item({ item, people, group, currency, change, doing }) {
+  const had = ({ member }) => html`<label class="pill"><input type="checkbox" checked=${item.had.includes(member)}
+    onChange=${(event) => doing({ had: [item.id, member, event.target.checked] })(event)} />${nameOf(group, member)}</label>`;
+  return html`<div class="steps"><div class="item"><b class="who">${item.name}</b>
+      <${Field} isQuiet label=${item.name} inputmode="decimal" value=${typed(item.minor, currency)} save=${(text) => change({ price: [item.id, sumOf(text, currency)] })} />
+      <button onClick=${doing({ remove_item: item.id })} aria-label="${say("g-remove")} ${item.name}">✕</button></div>
+    <fieldset class="pills"><legend class="soft small">${say(item.had.length > 0 ? "g-had" : "g-all-had")}</legend>${people.map(had)}</fieldset></div>`;
+}
+
+function Items(all) {
+  const { bill, currency, change, trying } = all;
+  const add = trying(async ({ target }) => {
+    await change({ item: [target.elements.what.value, readSum(target.elements.price.value, currency)] });
+    target.reset();
+    target.elements.what.focus();
+  });
+  const rest = bill.minor - bill.items.reduce((sum, it) => sum + it.minor, 0);
+  return html`${bill.items.map((item) => html`<${Item} key=${item.id} ...${all} item=${item} />`)}
+    <form class="item" onSubmit=${add}><input name="what" maxlength="80" aria-label=${say("g-item")} placeholder=${say("g-item")} />
+      <input name="price" inputmode="decimal" aria-label=${say("g-price")} placeholder=${sign(currency)} /><button class="or">${say("g-add")}</button></form>
+    ${bill.items.length > 0 && rest !== 0 && html`<p class="soft small">${say(rest > 0 ? "g-rest" : "g-discount", { sum: money(Math.abs(rest), currency) })}</p>`}`;
+}
+
+function Part({ part: { member, weight, minor }, group, bill, currency, doing }) {
+  const name = nameOf(group, member);
+  const sum = html`<b class="much">${money(minor, currency)}</b>`;
+  if (bill.split !== "shares") {
+    return html`<li class="part"><label class="tick"><input type="checkbox" checked=${weight > 0} onChange=${doing({ weight: [member, weight > 0 ? 0 : 1] })} /><span class="who">${name}</span></label>${sum}</li>`;
+  }
+  const step = (by, mark, text) => html`<button class="or" disabled=${weight + by < 0} aria-label=${say(text, { name })} onClick=${doing({ weight: [member, weight + by] })}>${mark}</button>`;
+  return html`<li class="part"><span class="who">${name}</span><span class="steps-of">${step(-1, "−", "g-fewer")}<b>${weight}</b>${step(1, "+", "g-more")}</span>${sum}</li>`;
+}
+
+export function Bill(all) {
+  const { id, billId, group, bill, balance: { currency }, change, open } = all;
+  const [problem, trying] = useTrying();
+  const holds = useHolds([bill], all, true);
+  const hold = holds[bill.reference];
+  const back = () => open("Group", { id });
+  const remove = html`<button class="text" onClick=${trying(() => confirm(say("g-remove-bill-sure")) && change("remove").then(back))}>${say("g-remove-bill")}</button>`;
+  if (isRunning(hold)) return html`<${Held} ...${all} hold=${hold} back=${back} remove=${remove} />`;
+  const doing = (what) => trying(() => change(what));
+  const people = bill.parts.filter((it) => it.minor > 0 || !group.members.find(({ id }) => id === it.member).is_gone);
+  const payee = trying(({ target: { value } }) => (value === "scan" ? open("Shop", { id, billId }) : change({ to_member: value })));
+  const payees = group.members.filter((it) => !it.is_gone || it.id === bill.to.id);
+  const split = (it) => html`<label class="pill"><input type="radio" name="split" checked=${bill.split === it} onChange=${doing({ split: it })} />${say(`g-${it}`)}</label>`;
+  const parts = { group, bill, people, currency, change, doing, trying };
+  const collect = bill.minor > 0 ? html`<button class="do" onClick=${() => open("Collect", { id, billId })}>${say("g-collect", { sum: money(bill.minor, currency) })}</button>` : html`<${Gap} />`;
+  return html`<${Screen} title=${group.name} problem=${problem} back=${back} button=${collect}>
+    ${(hold || bill.is_asked) && html`<p class="note problem" role="status">${standing(hold, bill, group)}</p>`}
+    ${bill.disputes.map((dispute) => html`<${Dispute} key=${dispute.what} ...${parts} dispute=${dispute} choose=${doing} />`)}
+    <div class="pair"><${Field} label=${say("g-title")} name="title" maxlength="80" value=${bill.title} save=${(title) => change({ title })} />
+      <${Field} label=${say("how-much", { currency: sign(currency) })} name="sum" inputmode="decimal" value=${typed(bill.minor, currency)} save=${(text) => change({ sum: sumOf(text, currency) })} /></div>
+    <label><span class="small">${say("g-about-to")}</span><select value=${bill.to.id} onChange=${payee}>${!bill.to.id && html`<option value="">${bill.to.name}</option>`}
+      ${payees.map((it) => html`<option value=${it.id}>${nameOf(group, it.id)}</option>`)}<option value="scan">${say("g-to-shop")}</option></select></label>
+    <fieldset class="pills"><legend class="small">${say("g-about-split")}</legend>${SPLITS.map(split)}</fieldset>
+    ${bill.split === "items" && html`<${Items} ...${parts} />`}
+    <ul>${people.map((part) => html`<${Part} key=${part.member} ...${parts} part=${part} />`)}</ul>
+    <${Field} label=${say("g-about-note")} name="note" maxlength="500" value=${bill.note} save=${(note) => change({ note })} />
+    <${News} ...${all} /><div class="links">${remove}</div></${Screen}>`;
+}

@@ -1,0 +1,134 @@
+// A bill at the bank, which holds each one's share until all have paid. What is shown of that is the bank's word, never the group's.
+
+import { html, useEffect, useState } from "/page/vendor/preact.js";
+import { ask } from "/page/device.js";
+import { Screen, nameOf, useTrying } from "/page/groups/parts.js";
+import { note, recall } from "/page/groups/store.js";
+import { why } from "/page/online.js";
+import { Gap, Seal, Sum } from "/page/parts.js";
+import { clock, day, money, say, shortDay } from "/page/words.js";
+
+/** What the bank has said last of each bill, by its reference. */
+const HOLDS = "holds";
+/** How often it is asked, milliseconds; and about how many bills of a list. */
+const [ASK_EVERY, ASKED_MAX] = [3000, 10];
+/** Within how many days people may be asked to pay. */
+const DAYS = [1, 7, 30];
+
+let holds = recall(HOLDS);
+const watchers = new Set();
+
+let token = null;
+
+/** Asks the bank's counter about a hold, with one login for many questions. */
+async function atCounter(path, order) {
+  const isFresh = !token;
+  try {
+    token ??= (await ask("/v1/logins/device", {})).token;
+    const hold = await ask("/v1/counter", { path, token, order });
+    const before = holds[hold.reference];
+    // An answer that was long on its way takes nothing back.
+    if (before?.attempt === hold.attempt && before.state !== "open" && hold.state === "open") return;
+    holds = { ...holds, [hold.reference]: { ...hold, heard: Math.floor(Date.now() / 1000) } };
+    note(HOLDS, holds);
+    watchers.forEach((told) => told(holds));
+  } catch (refused) {
+    if (refused.status === 401) token = null;
+    if (refused.status === 401 && !isFresh) return atCounter(path, order);
+    throw new Error(refused.status ? why(refused) : say("not-reached"));
+  }
+}
+
+const isReached = ({ own, isAway }) => own.online && !isAway;
+
+/** Whether a bill is paid, or being paid: nobody edits it then. */
+export const isRunning = (hold) => ["open", "paid"].includes(hold?.state);
+
+/** What the bank says of those bills, while it is reached. What has returned is asked about once, unless somebody looks at it `closely`. */
+export function useHolds(bills, all, closely) {
+  const [known, setKnown] = useState(holds);
+  const [heard] = useState(() => new Set());
+  const isOpen = ({ reference, is_asked: isAsked }) => (holds[reference] ? holds[reference].state !== "paid" : isAsked) && (closely || holds[reference]?.state === "open" || !heard.has(reference));
+  const wanted = bills.filter(isOpen).slice(0, ASKED_MAX).map((it) => it.reference);
+  useEffect(() => {
+    let [timer, isWanted] = [0, isReached(all)];
+    const look = async () => {
+      for (const reference of wanted) if (isWanted && !document.hidden) await atCounter(`/v1/holds/${reference}`).then(() => heard.add(reference), () => {});
+      if (isWanted) timer = setTimeout(look, ASK_EVERY);
+    };
+    watchers.add(setKnown);
+    look();
+    return () => {
+      isWanted = false;
+      clearTimeout(timer);
+      watchers.delete(setKnown);
+    };
+  }, [wanted.join(), isReached(all)]);
+  return known;
+}
+
+const payer = (group, { from }) => nameOf(group, group.members.findLast((it) => it.device === from)?.id);
+
+/** How far a bill is, in words; with its `group`, in a whole sentence. */
+export function standing(hold, bill, group) {
+  if (!hold) return say(bill.is_asked ? (group ? "g-asked-why" : "g-asked") : "g-not-asked");
+  if (hold.state === "open") return `◔ ${say("so-many-paid", { paid: hold.shares.filter((it) => it.is_paid).length, all: hold.shares.length })}`;
+  if (hold.state === "paid") return `●●● ${say("g-paid", { name: hold.to_name })}`;
+  if (!group) return `✕ ${say("g-returned")}`;
+  return `✕ ${say(`g-${hold.state}`, { name: payer(group, hold.shares.find((it) => it.has_declined) ?? {}) })} ${say("g-all-returns")}`;
+}
+
+/** What the bill asks of each one. */
+const sharesOf = (group, bill) =>
+  bill.parts.filter((it) => it.minor > 0).map(({ member, minor }) => ({ from: group.members.find((it) => it.id === member).device, amount_minor: minor }));
+
+const Line = ({ name, minor, currency, children }) =>
+  html`<li class="part"><${Seal} name=${name} /><span class="who">${name}${children && html`<br />${children}`}</span><b class="much">${money(minor, currency)}</b></li>`;
+
+/** The last look before everybody is asked. */
+export function Collect(all) {
+  const { id, billId, group, bill, balance: { currency }, change, open } = all;
+  const [problem, trying] = useTrying();
+  const [days, setDays] = useState(7);
+  const hold = useHolds([bill], all, true)[bill.reference];
+  const back = () => open("Bill", { id, billId });
+  useEffect(() => { if (isRunning(hold)) back(); }, [hold]);
+  const shares = sharesOf(group, bill);
+  const to = bill.to.id ? nameOf(group, bill.to.id) : bill.to.name;
+  const isOwed = shares.some((it) => it.from !== bill.to.device);
+  const hint = bill.disputes.length > 0 ? "g-choose-first" : !isOwed ? "g-nobody-owes" : !isReached(all) && "g-needs-bank";
+  const collect = trying(async () => {
+    // First: an answer may be lost, and then the bank is asked what became of it.
+    await change("ask");
+    await atCounter("/v1/holds", { reference: bill.reference, attempt: hold ? hold.attempt + 1 : 0, to: bill.to.device, shares, expires_s: days * 86_400 });
+    back();
+  });
+  const within = (it) => html`<label class="pill"><input type="radio" name="days" checked=${days === it} onChange=${() => setDays(it)} />${say(`g-days-${it}`)}</label>`;
+  return html`<${Screen} title=${bill.title} problem=${hint ? say(hint) : problem} back=${back} button=${hint ? html`<${Gap} />` : html`<button class="do" onClick=${collect}>${say("g-ask")}</button>`}>
+    <div class="steps"><${Sum} kind="less" minor=${bill.minor} currency=${currency} /><p>${say("g-held-why", { name: to })}</p></div>
+    <fieldset class="pills"><legend class="small">${say("g-within")}</legend>${DAYS.map(within)}</fieldset>
+    <ul>${shares.map((it) => html`<${Line} name=${payer(group, it)} minor=${it.amount_minor} currency=${currency}>${it.from === bill.to.device && html`<span class="soft small">${say("g-own-share")}</span>`}</${Line}>`)}</ul></${Screen}>`;
+}
+
+/** A bill that is being paid, or was. */
+export function Held(all) {
+  const { group, bill, hold, back, remove, go } = all;
+  const [problem, trying] = useTrying();
+  const { reference, currency, shares, expires, to_name: name } = hold;
+  const [isOpen, paid] = [hold.state === "open", shares.filter((it) => it.is_paid).length];
+  const mine = isOpen && shares.find((it) => it.request && !it.is_paid);
+  const pay = () => go("Asked", { request: { id: mine.request, name, currency, amount_minor: mine.amount_minor, expires, hold: { reference, paid, shares: shares.length } } });
+  const end = trying(() => confirm(say("g-end-sure")) && atCounter(`/v1/holds/${reference}/cancel`, {}));
+  const told = (all) => all.map((it) => `${it.from} ${it.amount_minor}`).sort().join();
+  const line = (it) => html`<${Line} name=${payer(group, it)} minor=${it.amount_minor} currency=${currency}>
+    <span class="small ${it.is_paid ? "sure" : "soft"}">${it.is_paid ? `✓ ${say(it.from === hold.to_device ? "g-own-share" : isOpen ? "g-is-held" : "g-has-paid")}` : `◔ ${say("g-not-yet")}`}</span></${Line}>`;
+  const button = mine && isReached(all) && html`<button class="do" onClick=${pay}>${say("g-pay", { sum: money(mine.amount_minor, currency) })}</button>`;
+  return html`<${Screen} title=${bill.title} problem=${problem} back=${back} button=${button}>
+    <div class="steps" role="status"><${Sum} kind="less" minor=${hold.amount_minor} currency=${currency} /><p class="lead ${isOpen ? "" : "sure"}">${standing(hold, bill, group)}</p>
+      <progress max=${shares.length} value=${paid} aria-hidden="true" />
+      ${isOpen && html`<p class="small">${say("g-held-until", { name, day: day(expires), time: clock(expires) })}</p>`}
+      ${isOpen && !isReached(all) && html`<p class="soft small">${say("g-as-of", { time: shortDay(hold.heard) })}</p>`}</div>
+    ${(told(shares) !== told(sharesOf(group, bill)) || hold.to_device !== bill.to.device) && html`<p class="note problem">${say("g-differs", { sum: money(bill.minor, currency), name: bill.to.id ? nameOf(group, bill.to.id) : bill.to.name })}</p>`}
+    <ul>${shares.map(line)}</ul>${bill.note && html`<p>${bill.note}</p>`}
+    <div class="links">${!isOpen ? remove : isReached(all) && html`<button class="text" onClick=${end}>${say(mine ? "g-refuse" : "g-end")}</button>`}</div></${Screen}>`;
+}

@@ -1,0 +1,146 @@
+// This phone's groups: a record each in the browser's database, and the module that reads and changes them. What has changed is
+// durable before anything of it is shown or sent.
+
+import { call } from "/page/call.js";
+import { BILLS } from "/page/groups.js";
+import { say } from "/page/words.js";
+
+/** So many bills are noted for the wallet: the bank tells of the others again. */
+const NOTED_MAX = 300;
+
+let [code, module, database] = [];
+/** The group and the `version` of it that the module has. */
+let loaded = "";
+const watchers = new Set();
+
+const done = (request) => new Promise((done, failed) => Object.assign(request, { onsuccess: () => done(request.result), onerror: () => failed(request.error) }));
+
+function openDatabase() {
+  const opening = indexedDB.open("groups", 1);
+  opening.onupgradeneeded = () => opening.result.createObjectStore("groups", { keyPath: "id" });
+  return done(opening);
+}
+
+/** Fails where the module cannot be had. */
+export async function ready() {
+  code ??= await WebAssembly.compileStreaming(fetch("/page/groups/groups.wasm"));
+  module ??= (await WebAssembly.instantiate(code)).exports;
+  database ??= Object.assign(await openDatabase(), { onclose: () => { database = null; } });
+}
+
+const records = () => database.transaction("groups").objectStore("groups");
+
+function write(change) {
+  const together = database.transaction("groups", "readwrite", { durability: "strict" });
+  change(together.objectStore("groups"));
+  return new Promise((done, failed) => Object.assign(together, { oncomplete: done, onabort: () => failed(new Error(say("device-full"))) }));
+}
+
+/** One thing at a time, in all windows. */
+const alone = (work) => navigator.locks.request("groups", () => ready().then(work));
+
+function tell(what, bytes) {
+  let said;
+  try {
+    said = call(module, what, bytes);
+  } catch {
+    // It has stopped in the middle: the next one begins with what is stored.
+    [module, loaded] = [null, ""];
+    throw new Error(say("g-unreadable"));
+  }
+  if (said.reply.refused) throw new Error(say(`g-${said.reply.refused}`));
+  return { answer: said.reply.answer, bytes: said.take() };
+}
+
+async function open(id) {
+  const record = await done(records().get(id));
+  if (!record) throw new Error(say("g-missing"));
+  if (loaded !== `${id} ${record.version}`) tell("open", record.bytes);
+  loaded = `${id} ${record.version}`;
+  return record;
+}
+
+/** What is noted of bills under a name, by their references. */
+export const recall = (name) => JSON.parse(localStorage.getItem(name) ?? "{}");
+
+export function note(name, all) {
+  try {
+    localStorage.setItem(name, JSON.stringify(Object.fromEntries(Object.entries(all).slice(-NOTED_MAX))));
+  } catch {
+    // With a full memory it is known while the page is open.
+  }
+}
+
+/** Lets the wallet say what a share is for. */
+function noteBills(id, bills) {
+  const others = Object.entries(recall(BILLS)).filter(([, it]) => it.id !== id);
+  const own = bills.map((it) => [it.reference, { id, billId: it.id, title: it.title }]).reverse();
+  note(BILLS, Object.fromEntries([...others, ...own]));
+}
+
+/** Beside its bytes a record has what the list shows, and how many of this phone's `edits` were `sent`. */
+async function keep(record, bytes) {
+  loaded = "";
+  const { name, me, members, bills, is_waiting: isWaiting, trouble } = tell({ view: {} }).answer.group;
+  const [people, hasLeft] = [members.filter((it) => !it.is_gone).length, members.some((it) => it.id === me && it.is_gone)];
+  const next = { ...record, name, people, hasLeft, isOutside: isWaiting || trouble === "shut-out", last: bills[0]?.title, bytes: bytes.slice(), version: crypto.randomUUID(), changed: Date.now() };
+  await write((all) => all.put(next));
+  loaded = `${next.id} ${next.version}`;
+  noteBills(next.id, hasLeft ? [] : bills);
+  watchers.forEach((told) => told(next.id));
+  return next.id;
+}
+
+/** Tells whenever a group has changed; returns what ends that. */
+export function watch(told) {
+  watchers.add(told);
+  return () => watchers.delete(told);
+}
+
+/** The one that has changed last comes first. */
+export const all = () => alone(async () => (await done(records().getAll())).sort((one, other) => other.changed - one.changed));
+
+/** Begins a group, or joins one; returns its id. */
+export const make = (what) => alone(() => {
+  loaded = "";
+  const { answer: id, bytes } = tell(what);
+  return keep({ id, edits: 1, sent: 0 }, bytes);
+});
+
+/** The `id` and `name` of the group to which a text invites. */
+export const invites = (text) => alone(() => tell({ read: text }).answer);
+
+export const view = (id, bill) => alone(async () => {
+  const { edits, sent } = await open(id);
+  return { ...tell({ view: { bill } }).answer, isUnsent: sent < edits };
+});
+
+export const edit = (id, edit) => alone(async () => {
+  const record = await open(id);
+  await keep({ ...record, edits: record.edits + 1 }, tell({ edit }).bytes);
+});
+
+export const forget = (id) => alone(async () => {
+  await write((all) => all.delete(id));
+  noteBills(id, []);
+  watchers.forEach((told) => told(id));
+});
+
+/** What to say at a board, and how many `edits` that is after. */
+export const question = (id, brings) => alone(async () => {
+  const { edits } = await open(id);
+  return { edits, bytes: tell({ ask: { brings } }).bytes };
+});
+
+/** Takes the board's answer to that. Whoever has left keeps nothing once the bank's board has the news: everybody comes by there. */
+export const hear = (id, bytes, { edits, isBank }) => alone(async () => {
+  const record = await open(id);
+  const { answer, bytes: changed } = tell("hear", bytes);
+  const isOver = record.hasLeft && isBank && edits === record.edits;
+  if (answer.is_more) await keep(record, changed);
+  else if (!answer.brings && (isOver || record.sent < edits)) {
+    await write((all) => (isOver ? all.delete(id) : all.put({ ...record, sent: edits })));
+    watchers.forEach((told) => told(id));
+  }
+  return answer;
+});

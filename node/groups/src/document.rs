@@ -1,0 +1,275 @@
+//! The document: texts under names, in Automerge. What two members write under one name at once stays side by side.
+//!
+//! Nothing leaves an Automerge history, and a long one is slow. So a history is short: after [`CHANGES_MAX`] changes, and whenever
+//! something is erased, a new one begins with what stands then, packed into one value. Automerge merges within a history. Across two, each text says which
+//! edit wrote it, and each side which edits it has seen: a text stays unless the other side has seen it and has it no more.
+
+use crate::group::Refusal;
+use automerge::transaction::{CommitOptions, Transactable};
+use automerge::{ActorId, Automerge, ROOT, ReadDoc};
+use borsh::{BorshDeserialize, BorshSerialize};
+use flate2::Compression;
+use flate2::bufread::DeflateDecoder;
+use flate2::write::DeflateEncoder;
+use hundi_engine::board::{MemberId, PARCEL_BYTES_MAX, Seen, covers};
+use hundi_ledger::codec;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{Read, Write};
+
+/// Changes of one history.
+const CHANGES_MAX: u64 = 32;
+/// Under this stands what a history began with; and its bytes at most, unpacked.
+const BASE: &str = "";
+const UNPACKED_BYTES_MAX: usize = 4 << 20;
+/// Under this stands each member's last edit.
+const SEEN: &str = "seen/";
+
+/// A text, and the edit that wrote it. Of several the greatest counts.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, BorshSerialize, BorshDeserialize)]
+pub(crate) struct Written {
+    /// One more than that of any edit which its writer had seen.
+    pub(crate) stamp: u32,
+    pub(crate) by: MemberId,
+    pub(crate) text: String,
+}
+
+type Texts = BTreeMap<String, BTreeSet<Written>>;
+
+/// A document as it is stored and sealed.
+#[derive(Clone, Debug, Default, BorshSerialize, BorshDeserialize)]
+pub(crate) struct Saved {
+    /// Follows from what the history began with.
+    history: [u8; 16],
+    bytes: Vec<u8>,
+}
+
+/// See the module.
+#[derive(Clone, Debug)]
+pub(crate) struct Document {
+    automerge: Automerge,
+    saved: Saved,
+    texts: Texts,
+}
+
+impl Document {
+    /// Reads one. No bytes are an empty one.
+    pub(crate) fn load(saved: Saved) -> Result<Self, Refusal> {
+        let automerge = Automerge::load(&saved.bytes)?;
+        let mut texts = match automerge.get(ROOT, BASE)? {
+            Some((base, _)) => unpack(base.as_bytes().unwrap_or_default())?,
+            None => Texts::new(),
+        };
+        read(&automerge, &mut texts)?;
+        Ok(Self { automerge, saved, texts })
+    }
+
+    /// Begins a history. Whoever begins with the same texts has the same one.
+    fn begin(texts: Texts) -> Result<Self, Refusal> {
+        let base = pack(&texts)?;
+        let hash = blake3::derive_key("hundi 2026 history of a group", &base);
+        let history: [u8; 16] = std::array::from_fn(|at| hash[at]);
+        let mut automerge = Automerge::new().with_actor(ActorId::from(history));
+        put(&mut automerge, [(BASE, base)])?;
+        Ok(Self { saved: Saved { history, bytes: automerge.save_nocompress() }, automerge, texts })
+    }
+
+    /// Whether it has half of what a parcel takes, packed or unpacked: what others add meanwhile still fits.
+    pub(crate) fn is_full(&self) -> bool {
+        self.saved.bytes.len() > PARCEL_BYTES_MAX / 2
+            || borsh::object_length(&self.texts).is_ok_and(|it| it > UNPACKED_BYTES_MAX / 2)
+    }
+
+    pub(crate) fn saved(&self) -> &Saved {
+        &self.saved
+    }
+
+    /// What counts under a name; nothing is an empty text.
+    pub(crate) fn text(&self, name: &str) -> &str {
+        self.texts.get(name).and_then(BTreeSet::last).map_or("", |it| &it.text)
+    }
+
+    /// All that stands under names which begin so, by the rest of the name.
+    pub(crate) fn under<'a>(
+        &'a self,
+        begin: &str,
+    ) -> impl Iterator<Item = (&'a str, &'a BTreeSet<Written>)> {
+        let from = self.texts.range(begin.to_owned()..);
+        from.map_while(move |(name, written)| Some((name.strip_prefix(begin)?, written)))
+    }
+
+    pub(crate) fn seen(&self) -> Seen {
+        self.under(SEEN).filter_map(|(_, it)| it.last()).map(|it| (it.by, it.stamp)).collect()
+    }
+
+    /// That of the next edit.
+    pub(crate) fn stamp(&self) -> u32 {
+        self.seen().into_values().max().unwrap_or(0).saturating_add(1)
+    }
+
+    /// One edit. What stands under a name that begins with one of `erased` is gone, from the history too.
+    pub(crate) fn write(
+        &mut self,
+        by: MemberId,
+        written: Vec<(String, String)>,
+        erased: &[String],
+    ) -> Result<(), Refusal> {
+        let stamp = self.stamp();
+        let own = (format!("{SEEN}{}", crate::people::hex(&by)), String::new());
+        let stamped = |(name, text)| (name, BTreeSet::from([Written { stamp, by, text }]));
+        let written: Texts = written.into_iter().chain([own]).map(stamped).collect();
+        let changes = self.automerge.stats().num_changes;
+        if erased.is_empty() && (1..CHANGES_MAX).contains(&changes) {
+            let values = written.iter().map(|(name, it)| (name.as_str(), codec::encode(it)));
+            put(self.automerge.set_actor(ActorId::from(by)), values)?;
+            self.saved.bytes = self.automerge.save_nocompress();
+            self.texts.extend(written);
+            return Ok(());
+        }
+        let mut texts = self.texts.clone();
+        texts.retain(|name, _| !erased.iter().any(|it| name.starts_with(it)));
+        texts.extend(written);
+        *self = Self::begin(texts)?;
+        Ok(())
+    }
+
+    /// Takes in what another member has.
+    pub(crate) fn merge(&mut self, mut other: Self) -> Result<(), Refusal> {
+        let (ours, theirs) = (self.seen(), other.seen());
+        if covers(&ours, &theirs) {
+            return Ok(());
+        }
+        if covers(&theirs, &ours) {
+            *self = other;
+        } else if self.saved.history == other.saved.history
+            && other.automerge.merge(&mut self.automerge).is_ok()
+        {
+            read(&other.automerge, &mut other.texts)?;
+            other.saved.bytes = other.automerge.save_nocompress();
+            *self = other;
+        } else {
+            let mut texts = other.texts;
+            let unseen = |it: &Written, seen: &Seen| seen.get(&it.by) < Some(&it.stamp);
+            texts.retain(|name, written| {
+                let own = |it: &Written| self.texts.get(name).is_some_and(|all| all.contains(it));
+                written.retain(|it| unseen(it, &ours) || own(it));
+                !written.is_empty()
+            });
+            for (name, written) in &self.texts {
+                for new in written.iter().filter(|it| unseen(it, &theirs)) {
+                    texts.entry(name.clone()).or_default().insert(new.clone());
+                }
+            }
+            *self = Self::begin(texts)?;
+        }
+        Ok(())
+    }
+}
+
+fn put<'a>(
+    automerge: &mut Automerge,
+    values: impl IntoIterator<Item = (&'a str, Vec<u8>)>,
+) -> Result<(), Refusal> {
+    let mut change = automerge.transaction();
+    for (name, value) in values {
+        change.put(ROOT, name, value)?;
+    }
+    change.commit_with(CommitOptions::default().with_time(0));
+    Ok(())
+}
+
+/// Puts what was written since the history began in the place of what it began with.
+fn read(automerge: &Automerge, texts: &mut Texts) -> Result<(), Refusal> {
+    for name in automerge.keys(ROOT).filter(|name| name != BASE) {
+        let at_once = automerge.get_all(ROOT, &name)?;
+        let at_once = at_once
+            .iter()
+            .filter_map(|(it, _)| borsh::from_slice::<Vec<Written>>(it.as_bytes()?).ok());
+        texts.insert(name, at_once.flatten().collect());
+    }
+    Ok(())
+}
+
+fn pack(texts: &Texts) -> Result<Vec<u8>, Refusal> {
+    let mut packer = DeflateEncoder::new(Vec::new(), Compression::new(2));
+    packer
+        .write_all(&codec::encode(texts))
+        .and_then(|()| packer.finish())
+        .map_err(|_| Refusal::Unreadable)
+}
+
+fn unpack(packed: &[u8]) -> Result<Texts, Refusal> {
+    let mut bytes = Vec::new();
+    let read = DeflateDecoder::new(packed).take(UNPACKED_BYTES_MAX as u64).read_to_end(&mut bytes);
+    read.ok().and_then(|_| borsh::from_slice(&bytes).ok()).ok_or(Refusal::Unreadable)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+    use proptest::test_runner::RngSeed;
+
+    fn write(document: &mut Document, by: u8, name: &str, text: &str) {
+        document.write([by; 6], vec![(name.to_owned(), text.to_owned())], &[]).unwrap();
+    }
+
+    #[test]
+    fn a_history_stays_short_and_what_is_erased_is_not_in_it() {
+        let mut document = Document::load(Saved::default()).unwrap();
+        for edit in 0..100 {
+            write(&mut document, 1, "sum", &edit.to_string());
+            assert!(document.automerge.stats().num_changes <= CHANGES_MAX);
+        }
+        write(&mut document, 1, "name", "Lakshmi");
+        let mut away = document.clone();
+        write(&mut away, 2, "note", "rice");
+        let has_name = |it: &Document| {
+            let (base, _) = it.automerge.get(ROOT, BASE).unwrap().unwrap();
+            let base = codec::encode(&unpack(base.as_bytes().unwrap()).unwrap());
+            [&base, &it.saved.bytes].iter().any(|it| it.windows(7).any(|it| it == b"Lakshmi"))
+        };
+        document.write([1; 6], Vec::new(), &["name".to_owned()]).unwrap();
+        assert!(has_name(&away) && !has_name(&document));
+        away.merge(document).unwrap();
+        assert!(!has_name(&away));
+        assert_eq!([away.text("name"), away.text("note"), away.text("sum")], ["", "rice", "99"]);
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig { cases: 48, rng_seed: RngSeed::Fixed(43), failure_persistence: None, ..ProptestConfig::default() })]
+
+        /// The oracle keeps every edit, and which edits each one has replaced.
+        #[test]
+        fn exactly_the_texts_stay_that_nobody_has_seen_and_replaced(
+            steps in prop::collection::vec((0..3_usize, 0..3_usize, 0..8_u8), 1..70),
+        ) {
+            let mut first = Document::load(Saved::default()).unwrap();
+            write(&mut first, 0, "begin", "");
+            let mut documents = [first.clone(), first.clone(), first];
+            let mut known: [BTreeSet<usize>; 3] = Default::default();
+            let mut edits: BTreeMap<usize, (String, bool, BTreeSet<usize>)> = BTreeMap::new();
+            for (number, (who, other, what)) in steps.into_iter().enumerate() {
+                let (name, by) = (format!("name{other}"), u8::try_from(who).unwrap());
+                if what < 3 {
+                    let sent = Document::load(documents[other].saved().clone()).unwrap();
+                    documents[who].merge(sent).unwrap();
+                    known[who] = &known[who] | &known[other];
+                } else {
+                    match what {
+                        3 => documents[who].write([by; 6], Vec::new(), std::slice::from_ref(&name)).unwrap(),
+                        _ => write(&mut documents[who], by, &name, &number.to_string()),
+                    }
+                    edits.insert(number, (name, what > 3, known[who].clone()));
+                    known[who].insert(number);
+                }
+                let is_replaced = |it: &usize| {
+                    known[who].iter().any(|by| edits[by].0 == edits[it].0 && edits[by].2.contains(it))
+                };
+                let expected = known[who].iter().filter(|it| edits[*it].1 && !is_replaced(it));
+                let found = documents[who].under("name").flat_map(|(_, all)| all);
+                let found: BTreeSet<usize> = found.map(|it| it.text.parse().unwrap()).collect();
+                prop_assert_eq!(found, expected.copied().collect::<BTreeSet<_>>());
+            }
+        }
+    }
+}

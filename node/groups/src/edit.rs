@@ -1,0 +1,186 @@
+//! What members change, and under which names of the document that stands.
+
+use crate::group::{Group, Person, Refusal};
+use crate::people::{self, DOOR, LEFT, hex};
+use crate::split::Split;
+use hundi_ledger::money::Amount;
+use serde::{Deserialize, Serialize};
+
+/// Letters of a name, and of a note.
+pub(crate) const NAME_MAX: usize = 80;
+const NOTE_MAX: usize = 500;
+/// Shares of one member.
+pub(crate) const WEIGHT_MAX: u64 = 1_000;
+
+/// One change.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Edit {
+    /// Calls the group so.
+    Name(String),
+    /// Makes an invitation, after somebody has left.
+    Invite,
+    /// Takes a member out, and erases its name. Whoever leaves names itself.
+    Remove(String),
+    /// Adds a bill that whoever adds it has laid out.
+    Add {
+        /// What for.
+        title: String,
+        /// How much.
+        minor: u64,
+        /// When, Unix seconds.
+        at: u64,
+    },
+    /// Changes the bill with that id.
+    Bill(String, Change),
+}
+
+/// One change to a bill.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Change {
+    /// What it is for.
+    Title(String),
+    /// More words.
+    Note(String),
+    /// How much. With nothing, it is what its items add up to.
+    Sum(u64),
+    /// That member gets the money.
+    ToMember(String),
+    /// A shop does.
+    ToShop(Person),
+    /// How it is split.
+    Split(Split),
+    /// A member's shares; 0 if it takes no part.
+    Weight(String, u64),
+    /// Adds an item with a name and a price.
+    Item(String, u64),
+    /// An item's price.
+    Price(String, u64),
+    /// Whether of an item a member had some.
+    Had(String, String, bool),
+    /// Erases an item.
+    RemoveItem(String),
+    /// Of what several have written under one name, this text holds.
+    Agree(String, String),
+    /// The bank is asked to collect it: whoever joins later takes no part.
+    Ask,
+    /// Erases the bill.
+    Remove,
+}
+
+/// A text on one line, without what nobody sees.
+pub(crate) fn line(text: &str, letters_max: usize) -> Result<String, Refusal> {
+    let turns = |it: char| matches!(it, '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+    let words = text.split(|it: char| it.is_whitespace() || it.is_control() || turns(it));
+    let line = words.filter(|it| !it.is_empty()).collect::<Vec<_>>().join(" ");
+    match line.chars().count() {
+        0 => Err(Refusal::Empty),
+        letters if letters > letters_max => Err(Refusal::Long),
+        _ => Ok(line),
+    }
+}
+
+fn sum(minor: u64) -> Result<String, Refusal> {
+    Amount::new(minor).map(|_| minor.to_string()).map_err(|_| Refusal::Large)
+}
+
+/// What an edit writes, and under what it erases.
+type Done = (Vec<(String, String)>, Vec<String>);
+
+impl Group {
+    /// Changes the group.
+    ///
+    /// # Errors
+    /// See [`Refusal`]; nothing is changed then.
+    pub fn edit(&mut self, edit: Edit, entropy: &[u8; 32]) -> Result<(), Refusal> {
+        let (me, members) = (self.me(), self.document.members());
+        if members.iter().all(|it| it.id != me || it.is_gone) {
+            return Err(Refusal::Outside);
+        }
+        let drawn: [u8; 16] = std::array::from_fn(|at| entropy[at]);
+        let (written, erased) = match edit {
+            Edit::Name(name) => (vec![("name".to_owned(), line(&name, NAME_MAX)?)], Vec::new()),
+            Edit::Invite => (vec![self.document.opening(&drawn)], Vec::new()),
+            Edit::Remove(id) => {
+                let id = members.iter().find(|it| hex(&it.id) == id).ok_or(Refusal::Missing)?.id;
+                let gone = (people::about(&id, "gone"), LEFT.to_owned());
+                (vec![gone], vec![people::about(&id, "name"), DOOR.to_owned()])
+            }
+            Edit::Add { title, minor, at } => {
+                let (title, id) = (line(&title, NAME_MAX)?, self.fresh_id());
+                let made = format!("{} {at}", hex(&drawn));
+                let all =
+                    [("made", made), ("title", title), ("sum", sum(minor)?), ("to", hex(&me))];
+                (all.map(|(what, text)| (format!("b/{id}/{what}"), text)).into(), Vec::new())
+            }
+            Edit::Bill(id, change) => {
+                let (written, erased) = self.change(&id, change)?;
+                let whole = |what: String| format!("b/{id}/{what}");
+                let written = written.into_iter().map(|(what, text)| (whole(what), text));
+                (written.collect(), erased.into_iter().map(whole).collect())
+            }
+        };
+        if erased.is_empty() && self.document.is_full() {
+            return Err(Refusal::Full);
+        }
+        self.document.write(me, written, &erased)
+    }
+
+    /// Ids sort as their things were added.
+    fn fresh_id(&self) -> String {
+        format!("{:08x}{}", self.document.stamp(), hex(&self.me()[..4]))
+    }
+
+    fn change(&self, id: &str, change: Change) -> Result<Done, Refusal> {
+        let bill = self.bill(id).ok_or(Refusal::Missing)?;
+        let is_there = |is: bool| if is { Ok(()) } else { Err(Refusal::Missing) };
+        let member = |id: &str| is_there(bill.parts.iter().any(|it| it.member == id));
+        let item = |id: &str| is_there(bill.items.iter().any(|it| it.id == id));
+        let one = |what: &str, text: String| Ok((vec![(what.to_owned(), text)], Vec::new()));
+        match change {
+            Change::Title(title) => one("title", line(&title, NAME_MAX)?),
+            Change::Note(note) if note.trim().is_empty() => {
+                Ok((Vec::new(), vec!["note".to_owned()]))
+            }
+            Change::Note(note) => one("note", line(&note, NOTE_MAX)?),
+            Change::Sum(minor) => one("sum", sum(minor)?),
+            Change::ToMember(to) => member(&to).and_then(|()| one("to", to)),
+            Change::ToShop(Person { name, device }) => {
+                one("to", format!("{} {}", line(&device, NAME_MAX)?, line(&name, NOTE_MAX)?))
+            }
+            Change::Split(split) => one("split", split.word().to_owned()),
+            Change::Weight(_, weight) if weight > WEIGHT_MAX => Err(Refusal::Large),
+            Change::Weight(of, weight) => {
+                member(&of).and_then(|()| one(&format!("w/{of}"), weight.to_string()))
+            }
+            Change::Item(name, minor) => {
+                let (name, id) = (line(&name, NAME_MAX)?, self.fresh_id());
+                let all = [("name", name), ("price", sum(minor)?)];
+                Ok((all.map(|(what, text)| (format!("i/{id}/{what}"), text)).into(), Vec::new()))
+            }
+            Change::Price(of, minor) => {
+                item(&of).and_then(|()| one(&format!("i/{of}/price"), sum(minor)?))
+            }
+            Change::Had(of, by, had) => {
+                item(&of).and(member(&by))?;
+                one(&format!("i/{of}/w/{by}"), u8::from(had).to_string())
+            }
+            Change::RemoveItem(of) => item(&of).map(|()| (Vec::new(), vec![format!("i/{of}/")])),
+            Change::Agree(what, text) => {
+                let dispute = bill.disputes.iter().find(|it| it.what == what);
+                is_there(dispute.is_some_and(|it| it.texts.iter().any(|it| it.text == text)))?;
+                one(&what, text)
+            }
+            Change::Ask => {
+                let unsaid = bill.parts.iter().map(|it| (format!("w/{}", it.member), it.weight));
+                let unsaid = unsaid.filter(|(what, weight)| {
+                    *weight > 0 && self.document.text(&format!("b/{id}/{what}")).is_empty()
+                });
+                let pinned = unsaid.map(|(what, weight)| (what, weight.to_string()));
+                Ok((pinned.chain([("asked".to_owned(), "yes".to_owned())]).collect(), Vec::new()))
+            }
+            Change::Remove => Ok((Vec::new(), vec![String::new()])),
+        }
+    }
+}

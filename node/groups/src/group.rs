@@ -1,0 +1,294 @@
+//! What one phone has of one group: how it begins, joins, is stored, and talks to a board.
+
+use crate::document::{Document, Saved};
+use crate::edit::{NAME_MAX, line};
+use crate::people::{Door, Member};
+use crate::sealing::{self, Keys, Reader, Shut};
+use automerge::AutomergeError;
+use borsh::{BorshDeserialize, BorshSerialize};
+use data_encoding::BASE64URL_NOPAD;
+use hundi_engine::board::{
+    Answer, GroupId, Label, MemberId, PARCELS_MAX, PEOPLE_MAX, Parcel, Question, covers,
+};
+use hundi_ledger::codec;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use thiserror::Error;
+
+/// People in one group at once.
+pub(crate) const MEMBERS_MAX: usize = 50;
+/// The first byte of a stored group, and of an invitation.
+const VERSION: u8 = 1;
+/// What stands before an invitation in a link.
+const MARK: &str = "group=";
+
+/// Why something is not done. Pages have words for each.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Error, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Refusal {
+    /// A name is missing.
+    #[error("write a name")]
+    Empty,
+    /// A text is too long.
+    #[error("this text is too long: make it shorter")]
+    Long,
+    /// A sum or a number of shares is too large.
+    #[error("this number is too large")]
+    Large,
+    /// The group has reached its size.
+    #[error("the group is full: remove old bills first")]
+    Full,
+    /// What is edited is not there.
+    #[error("somebody has removed this")]
+    Missing,
+    /// This phone is no member.
+    #[error("you are not in this group: ask a member for an invitation")]
+    Outside,
+    /// A text is no invitation.
+    #[error("this is not a whole invitation: have it sent again")]
+    Invitation,
+    /// Bytes are not what they should be.
+    #[error("this cannot be read: load the page anew")]
+    Unreadable,
+}
+
+impl From<AutomergeError> for Refusal {
+    fn from(_: AutomergeError) -> Self {
+        Self::Unreadable
+    }
+}
+
+/// What a member says of itself.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+pub struct Person {
+    /// What the others call it.
+    pub name: String,
+    /// Its device: the bank finds its account by that.
+    pub device: String,
+}
+
+impl Person {
+    pub(crate) fn checked(self) -> Result<Self, Refusal> {
+        Ok(Self { name: line(&self.name, NAME_MAX)?, device: line(&self.device, NAME_MAX)? })
+    }
+}
+
+/// Lets in whoever has it, until somebody leaves the group.
+#[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub struct Invitation {
+    version: u8,
+    /// To which group.
+    pub group: GroupId,
+    door: Door,
+    /// What that is called.
+    pub name: String,
+}
+
+impl Invitation {
+    /// Finds one in a link, or in a message around it.
+    ///
+    /// # Errors
+    /// When there is none.
+    pub fn find(text: &str) -> Result<Self, Refusal> {
+        let is_inside = |it: char| it.is_ascii_alphanumeric() || "-_".contains(it);
+        let read = || {
+            let code = text.split_once(MARK)?.1.split(|it| !is_inside(it)).next()?;
+            let found: Self =
+                borsh::from_slice(&BASE64URL_NOPAD.decode(code.as_bytes()).ok()?).ok()?;
+            Some(Self { name: line(&found.name, NAME_MAX).ok()?, ..found })
+        };
+        read().filter(|it| it.version == VERSION).ok_or(Refusal::Invitation)
+    }
+
+    /// As it stands behind the `#` of a link.
+    pub fn fragment(&self) -> String {
+        format!("{MARK}{}", BASE64URL_NOPAD.encode(&codec::encode(self)))
+    }
+}
+
+/// What a member's parcel has shown, though it did not open.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, BorshSerialize, BorshDeserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Trouble {
+    /// The others go on without this phone.
+    ShutOut,
+    /// This page is too old for them.
+    Newer,
+    /// There is no room for one more.
+    Crowded,
+}
+
+/// What is stored besides the document.
+#[derive(Clone, Debug, BorshSerialize, BorshDeserialize)]
+pub(crate) struct Kept {
+    version: u8,
+    pub(crate) id: GroupId,
+    seed: [u8; 32],
+    /// Until the first parcel opens.
+    pub(crate) waiting: Option<(Invitation, Person)>,
+    skips: BTreeMap<MemberId, u64>,
+    pub(crate) trouble: Option<Trouble>,
+}
+
+/// See the module.
+#[derive(Debug)]
+pub struct Group {
+    pub(crate) kept: Kept,
+    pub(crate) document: Document,
+    keys: Keys,
+}
+
+/// What follows from a board's answer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub struct Heard {
+    /// The group has changed: it is stored, and the board is asked again.
+    pub is_more: bool,
+    /// The next question brings a parcel.
+    pub brings: bool,
+}
+
+impl Group {
+    /// A new group of one.
+    ///
+    /// # Errors
+    /// When the name will not do.
+    pub fn begin(name: &str, founder: Person, entropy: &[u8; 32]) -> Result<Self, Refusal> {
+        let drawn = blake3::derive_key("hundi 2026 new group", entropy);
+        let [id, door] = [0, 16].map(|from| std::array::from_fn(|at| drawn[from + at]));
+        let mut group = Self::empty(id, entropy)?;
+        let mut written = group.document.joining(&group.keys.sender, founder.checked()?);
+        written.extend([("name".to_owned(), line(name, NAME_MAX)?), group.document.opening(&door)]);
+        group.document.write(group.me(), written, &[])?;
+        Ok(group)
+    }
+
+    /// A group that this phone joins as soon as a board has a parcel of it.
+    ///
+    /// # Errors
+    /// When the name will not do.
+    pub fn join(invitation: Invitation, me: Person, entropy: &[u8; 32]) -> Result<Self, Refusal> {
+        let mut group = Self::empty(invitation.group, entropy)?;
+        group.kept.waiting = Some((invitation, me.checked()?));
+        Ok(group)
+    }
+
+    fn empty(id: GroupId, entropy: &[u8; 32]) -> Result<Self, Refusal> {
+        let (seed, skips) = (*entropy, BTreeMap::new());
+        let kept = Kept { version: VERSION, id, seed, waiting: None, skips, trouble: None };
+        Self::of(kept, Saved::default())
+    }
+
+    fn of(kept: Kept, saved: Saved) -> Result<Self, Refusal> {
+        Ok(Self { keys: Keys::new(&kept.seed), document: Document::load(saved)?, kept })
+    }
+
+    /// Reads what [`Group::save`] gave.
+    ///
+    /// # Errors
+    /// When it is damaged, or of a later release.
+    pub fn open(bytes: &[u8]) -> Result<Self, Refusal> {
+        let read = borsh::from_slice::<(Kept, Saved)>(bytes).ok();
+        let (kept, saved) = read.filter(|it| it.0.version == VERSION).ok_or(Refusal::Unreadable)?;
+        Self::of(kept, saved)
+    }
+
+    /// All of it, with its secrets. It is stored after each change, before a parcel leaves.
+    pub fn save(&self) -> Vec<u8> {
+        codec::encode(&(&self.kept, self.document.saved()))
+    }
+
+    /// This phone's member.
+    pub fn me(&self) -> MemberId {
+        self.keys.sender.id()
+    }
+
+    /// What lets somebody in now, if anything does.
+    pub fn invitation(&self) -> Option<Invitation> {
+        let (door, name) = (*self.document.doors().first()?, self.document.text("name").to_owned());
+        Some(Invitation { version: VERSION, group: self.kept.id, door, name })
+    }
+
+    /// What it says at a board. With entropy it brings its parcel.
+    pub fn ask(&self, brings: Option<&[u8; 32]>) -> Question {
+        let members = self.document.members();
+        let has = Label {
+            group: self.kept.id,
+            sender: self.keys.sender,
+            seen: self.document.seen(),
+            roster: roster(&members),
+        };
+        let (gone, present): (Vec<_>, Vec<_>) =
+            members.iter().filter(|it| it.id != self.me()).partition(|it| it.is_gone);
+        let mut skips = self.kept.skips.clone();
+        skips.extend(gone.iter().map(|it| (it.id, u64::MAX)));
+        let parcel = brings.and_then(|entropy| {
+            let members = present.iter().filter_map(|it| self.keys.with(&it.sender));
+            let readers: Vec<Reader> = members.chain(self.invited()).collect();
+            let sealed = sealing::seal(&codec::encode(self.document.saved()), &readers, entropy)?;
+            Some(Parcel::new(has.clone(), sealed, &self.keys.signing))
+        });
+        Question { has, skips, parcel }
+    }
+
+    /// Takes a board's answer. A parcel that is of no use is not asked for again until the group has changed.
+    pub fn hear(&mut self, answer: &Answer) -> Heard {
+        let brings = answer.wants && self.kept.waiting.is_none();
+        let is_ours = |it: &&Parcel| it.label.group == self.kept.id && it.is_sound();
+        let Some(parcel) = answer.parcel.as_ref().filter(is_ours) else {
+            return Heard { is_more: false, brings };
+        };
+        match self.take(parcel) {
+            Ok(()) => (self.kept.skips, self.kept.trouble) = (BTreeMap::new(), None),
+            Err(trouble) => {
+                if self.kept.skips.len() >= 2 * PARCELS_MAX {
+                    self.kept.skips.clear();
+                }
+                self.kept.skips.insert(parcel.label.sender.id(), parcel.label.number());
+                self.kept.trouble = trouble.or(self.kept.trouble);
+            }
+        }
+        Heard { is_more: true, brings: false }
+    }
+
+    fn invited(&self) -> Vec<Reader> {
+        let brought = self.kept.waiting.as_ref().map(|(invitation, _)| invitation.door);
+        self.document.doors().iter().chain(&brought).map(Reader::invited).collect()
+    }
+
+    /// A member is believed, and so is a stranger who knows an invitation.
+    fn take(&mut self, parcel: &Parcel) -> Result<(), Option<Trouble>> {
+        let (label, members) = (&parcel.label, self.document.members());
+        let known = members.iter().find(|it| it.id == label.sender.id());
+        let is_old = covers(&self.document.seen(), &label.seen);
+        if is_old || known.is_some_and(|it| it.is_gone || it.sender != label.sender) {
+            return Err(None);
+        }
+        let mut readers = self.invited();
+        readers.extend(known.and_then(|it| self.keys.with(&it.sender)));
+        let knows_better = label.seen.contains_key(&self.me()) || label.roster >= roster(&members);
+        let plain = sealing::open(&parcel.sealed, &readers).map_err(|shut| match shut {
+            Shut::ForOthers if known.is_some() && knows_better => Some(Trouble::ShutOut),
+            Shut::Newer if known.is_some() || members.is_empty() => Some(Trouble::Newer),
+            _ => None,
+        })?;
+        let theirs = borsh::from_slice(&plain).ok().and_then(|it| Document::load(it).ok());
+        let mut theirs = theirs.filter(|it| it.seen() == label.seen).ok_or(None)?;
+        if let Some((_, me)) = &self.kept.waiting {
+            let all = theirs.members();
+            if all.len() >= PEOPLE_MAX - MEMBERS_MAX
+                || all.iter().filter(|it| !it.is_gone).count() >= MEMBERS_MAX
+            {
+                return Err(Some(Trouble::Crowded));
+            }
+            let written = theirs.joining(&self.keys.sender, me.clone());
+            theirs.write(self.me(), written, &[]).map_err(|_| None)?;
+        }
+        self.document.merge(theirs).map_err(|_| None)?;
+        self.kept.waiting = None;
+        Ok(())
+    }
+}
+
+fn roster(members: &[Member]) -> u16 {
+    members.iter().fold(0, |count, it| count.saturating_add(1 + u16::from(it.is_gone)))
+}

@@ -1,0 +1,125 @@
+//! Sealing a document for those who are in the group now.
+//!
+//! Each parcel has a key of its own, which nobody keeps. It is wrapped once for each reader: under what sender and member agree on
+//! by X25519, or under the secret of an invitation. So there is no group key to change when somebody leaves.
+
+use crate::people::Door;
+use borsh::{BorshDeserialize, BorshSerialize};
+use chacha20poly1305::aead::Aead;
+use chacha20poly1305::{ChaCha20Poly1305, KeyInit, Nonce};
+use hundi_engine::board::Sender;
+use hundi_ledger::codec;
+use hundi_ledger::id::SealingKey;
+use hundi_ledger::sign::SecretKey;
+use x25519_dalek::{PublicKey, StaticSecret};
+
+/// The first byte of what is sealed so.
+const VERSION: u8 = 1;
+/// Bytes by which a reader finds its wrap.
+const TAG: usize = 8;
+
+/// A member's secrets for one group.
+pub(crate) struct Keys {
+    pub(crate) signing: SecretKey,
+    sealing: StaticSecret,
+    pub(crate) sender: Sender,
+}
+
+impl Keys {
+    pub(crate) fn new(seed: &[u8; 32]) -> Self {
+        let signing = SecretKey::from_seed(&blake3::derive_key("hundi 2026 group signing", seed));
+        let sealing = StaticSecret::from(blake3::derive_key("hundi 2026 group sealing", seed));
+        let public = SealingKey(PublicKey::from(&sealing).to_bytes());
+        Self { sender: Sender { key: signing.public(), sealing: public }, signing, sealing }
+    }
+
+    /// What it shares with another member. With a key of small order everybody would.
+    pub(crate) fn with(&self, other: &Sender) -> Option<Reader> {
+        let shared = self.sealing.diffie_hellman(&PublicKey::from(other.sealing.0));
+        let reader = blake3::derive_key("hundi 2026 two members", shared.as_bytes());
+        shared.was_contributory().then_some(Reader(reader))
+    }
+}
+
+impl std::fmt::Debug for Keys {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "Keys of {:?}", self.sender)
+    }
+}
+
+/// A secret that the sender shares with one reader.
+pub(crate) struct Reader([u8; 32]);
+
+impl Reader {
+    pub(crate) fn invited(door: &Door) -> Self {
+        Self(blake3::derive_key("hundi 2026 invitation to a group", door))
+    }
+
+    /// Its tag in a parcel with that salt, and a key wrapped or unwrapped.
+    fn wrap(&self, salt: &[u8; 32], key: &[u8; 32]) -> ([u8; TAG], [u8; 32]) {
+        let mut pad = [0; TAG + 32];
+        blake3::Hasher::new_keyed(&self.0).update(salt).finalize_xof().fill(&mut pad);
+        (std::array::from_fn(|at| pad[at]), std::array::from_fn(|at| key[at] ^ pad[TAG + at]))
+    }
+}
+
+#[derive(BorshSerialize, BorshDeserialize)]
+struct Sealed {
+    version: u8,
+    salt: [u8; 32],
+    wraps: Vec<([u8; TAG], [u8; 32])>,
+    text: Vec<u8>,
+}
+
+/// Seals bytes. The key is used once, so it needs no nonce.
+pub(crate) fn seal(plain: &[u8], readers: &[Reader], entropy: &[u8; 32]) -> Option<Vec<u8>> {
+    let key = *blake3::keyed_hash(entropy, plain).as_bytes();
+    let salt = blake3::derive_key("hundi 2026 salt of a parcel", &key);
+    let text = ChaCha20Poly1305::new(&key.into()).encrypt(&Nonce::default(), plain).ok()?;
+    let wraps = readers.iter().map(|reader| reader.wrap(&salt, &key)).collect();
+    Some(codec::encode(&Sealed { version: VERSION, salt, wraps, text }))
+}
+
+/// Why nothing was read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Shut {
+    /// It is sealed for others.
+    ForOthers,
+    /// A later release has sealed it in another way.
+    Newer,
+    Damaged,
+}
+
+pub(crate) fn open(sealed: &[u8], readers: &[Reader]) -> Result<Vec<u8>, Shut> {
+    if sealed.first() > Some(&VERSION) {
+        return Err(Shut::Newer);
+    }
+    let Sealed { salt, wraps, text, .. } = borsh::from_slice(sealed).map_err(|_| Shut::Damaged)?;
+    let unwrapped = |reader: &Reader| {
+        let (tag, _) = reader.wrap(&salt, &[0; 32]);
+        wraps.iter().find(|it| it.0 == tag).map(|(_, wrapped)| reader.wrap(&salt, wrapped).1)
+    };
+    let key = readers.iter().find_map(unwrapped).ok_or(Shut::ForOthers)?;
+    ChaCha20Poly1305::new(&key.into()).decrypt(&Nonce::default(), &*text).map_err(|_| Shut::Damaged)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_its_readers_open_a_parcel_and_only_as_it_was_sealed() {
+        let [asha, ravi, meena] = [1, 2, 3].map(|seed| Keys::new(&[seed; 32]));
+        let readers = [asha.with(&ravi.sender).unwrap(), Reader::invited(&[9; 16])];
+        let mut sealed = seal(b"dinner", &readers, &[7; 32]).unwrap();
+        let by = |keys: &Keys, sealed: &[u8]| open(sealed, &[keys.with(&asha.sender).unwrap()]);
+        assert_eq!(by(&ravi, &sealed).unwrap(), b"dinner");
+        assert_eq!(open(&sealed, &[Reader::invited(&[9; 16])]).unwrap(), b"dinner");
+        assert_eq!(by(&meena, &sealed), Err(Shut::ForOthers));
+        *sealed.last_mut().unwrap() ^= 1;
+        assert_eq!(by(&ravi, &sealed), Err(Shut::Damaged));
+        sealed[0] += 1;
+        assert_eq!(by(&ravi, &sealed), Err(Shut::Newer));
+        assert!(asha.with(&Sender { sealing: SealingKey([0; 32]), ..ravi.sender }).is_none());
+    }
+}

@@ -1,0 +1,78 @@
+//! Splitting a sum so that the parts add up to it, the same on every phone.
+
+use serde::{Deserialize, Serialize};
+
+/// How a bill is split.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Split {
+    /// The same for all who take part.
+    #[default]
+    Equal,
+    /// By each one's number of shares.
+    Shares,
+    /// By what each one had. Tax, tip and discount follow that.
+    Items,
+}
+
+impl Split {
+    pub(crate) fn word(self) -> &'static str {
+        match self {
+            Split::Equal => "equal",
+            Split::Shares => "shares",
+            Split::Items => "items",
+        }
+    }
+
+    pub(crate) fn read(word: &str) -> Option<Self> {
+        [Split::Equal, Split::Shares, Split::Items].into_iter().find(|it| it.word() == word)
+    }
+}
+
+/// Parts of `sum` in proportion to `weights`. What does not divide goes, a unit each, to those who were rounded down most, and among
+/// equals to the first. Without any weight nobody has a part.
+pub fn divide(sum: u64, weights: &[u64]) -> Vec<u64> {
+    let all = weights.iter().copied().map(u128::from).sum::<u128>();
+    if all == 0 {
+        return vec![0; weights.len()];
+    }
+    let exact = |at: usize| u128::from(sum) * u128::from(weights[at]);
+    let mut order: Vec<usize> = (0..weights.len()).collect();
+    let mut parts: Vec<u64> =
+        order.iter().map(|at| u64::try_from(exact(*at) / all).unwrap_or(sum)).collect();
+    order.sort_by_key(|at| std::cmp::Reverse(exact(*at) % all));
+    for (at, _) in order.into_iter().zip(parts.iter().sum()..sum) {
+        parts[at] += 1;
+    }
+    parts
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+
+    #[test]
+    fn what_does_not_divide_goes_to_the_first() {
+        assert_eq!(divide(124_000, &[1; 5]), [24_800; 5]);
+        assert_eq!(divide(100, &[0, 1, 1, 1]), [0, 34, 33, 33]);
+        assert_eq!(divide(100, &[1, 2]), [33, 67]);
+        assert_eq!(divide(100, &[0, 0]), [0, 0]);
+    }
+
+    proptest! {
+        #[test]
+        fn parts_add_up_and_are_within_a_unit_of_what_is_fair(
+            sum in 0..1_u64 << 48,
+            weights in prop::collection::vec(prop_oneof![0..3_u64, 0..1_u64 << 56], 1..50),
+        ) {
+            let all: u128 = weights.iter().copied().map(u128::from).sum();
+            let parts = divide(sum, &weights);
+            prop_assert_eq!(parts.iter().sum::<u64>(), if all == 0 { 0 } else { sum });
+            for (part, weight) in parts.into_iter().zip(weights) {
+                let (given, fair) = (u128::from(part) * all, u128::from(sum) * u128::from(weight));
+                prop_assert!(given.abs_diff(fair) < all.max(1));
+            }
+        }
+    }
+}

@@ -1,0 +1,130 @@
+//! Bills: how they are split, and what becomes of edits that meet late.
+
+use super::{add, change, entropy, friends, join, visit};
+use hundi_engine::board::InMemory;
+use hundi_groups::Refusal;
+use hundi_groups::edit::{Change, Edit};
+use hundi_groups::split::Split;
+use hundi_groups::view::Bill;
+
+fn parts(bill: &Bill) -> Vec<u64> {
+    bill.parts.iter().map(|it| it.minor).collect()
+}
+
+#[test]
+fn a_bill_is_split_equally_by_shares_or_by_what_each_one_had() {
+    let ([mut asha, ravi, meena], mut board) = friends(["Asha", "Ravi", "Meena"]);
+    let [first, second, third] = [&asha, &ravi, &meena].map(|it| it.view().me);
+    let id = add(&mut asha, " Dinner\nat Ravi's ", 100_000);
+    let bill = asha.bill(&id).unwrap();
+    assert_eq!((&*bill.heading.title, &*bill.to.name), ("Dinner at Ravi's", "Asha"));
+    assert_eq!(parts(&bill), [33_334, 33_333, 33_333]);
+    let mut edit = |it| change(&mut asha, &id, it);
+    assert_eq!(parts(&edit(Change::Weight(third.clone(), 3))), [33_334, 33_333, 33_333]);
+    assert_eq!(parts(&edit(Change::Split(Split::Shares))), [20_000, 20_000, 60_000]);
+    assert_eq!(parts(&edit(Change::Weight(first, 0))), [0, 25_000, 75_000]);
+
+    // Rice for all who take part, and fish for Ravi. The rest is tax and tip.
+    edit(Change::Split(Split::Items));
+    edit(Change::Item("Rice".to_owned(), 20_000));
+    let fish = edit(Change::Item("Fish".to_owned(), 60_000)).items[1].id.clone();
+    assert_eq!(parts(&edit(Change::Had(fish.clone(), second, true))), [0, 87_500, 12_500]);
+    assert_eq!(parts(&edit(Change::Sum(0))), [0, 70_000, 10_000]);
+    assert_eq!(parts(&edit(Change::RemoveItem(fish))), [0, 10_000, 10_000]);
+
+    // Whoever comes later shares what is open, and nothing that the bank was asked for.
+    edit(Change::Ask);
+    let open = add(&mut asha, "Taxi", 400);
+    visit(&mut asha, &mut board);
+    let late = join(&asha.invitation().unwrap(), "Late", &mut board);
+    assert_eq!(parts(&late.bill(&id).unwrap()), [0, 10_000, 10_000, 0]);
+    assert_eq!(parts(&late.bill(&open).unwrap()), [100; 4]);
+}
+
+#[test]
+fn what_will_not_do_is_refused_and_changes_nothing() {
+    let ([mut asha], _) = friends(["Asha"]);
+    let id = add(&mut asha, "Tea", 100);
+    let before = asha.save();
+    for (change, why) in [
+        (Change::Title(" \u{202e}".to_owned()), Refusal::Empty),
+        (Change::Note("क".repeat(501)), Refusal::Long),
+        (Change::Sum(u64::MAX), Refusal::Large),
+        (Change::Weight("nobody".to_owned(), 1), Refusal::Missing),
+        (Change::Agree("made".to_owned(), String::new()), Refusal::Missing),
+    ] {
+        assert_eq!(asha.edit(Edit::Bill(id.clone(), change), &entropy()), Err(why));
+    }
+    assert_eq!(asha.save(), before);
+}
+
+#[test]
+fn two_villages_edit_one_bill_and_nothing_is_lost_however_long_they_are_apart() {
+    for edits in [0, 100] {
+        let ([mut asha, mut ravi, mut meena], mut bank) = friends(["Asha", "Ravi", "Meena"]);
+        let id = add(&mut asha, "Dinner", 124_000);
+        [&mut asha, &mut ravi].into_iter().for_each(|it| _ = visit(it, &mut bank));
+        let [mut east, mut west] = [InMemory::default(), InMemory::default()];
+        (0..edits).for_each(|it| _ = change(&mut asha, &id, Change::Sum(it)));
+        change(&mut asha, &id, Change::Sum(130_000));
+        change(&mut asha, &id, Change::Item("Rice".to_owned(), 200));
+        change(&mut ravi, &id, Change::Sum(125_000));
+        change(&mut ravi, &id, Change::Note("with tip".to_owned()));
+        change(&mut ravi, &id, Change::Item("Fish".to_owned(), 600));
+        visit(&mut asha, &mut east);
+        visit(&mut ravi, &mut west);
+        // Meena has edited nothing, and walks from one box to the other and back.
+        visit(&mut meena, &mut east);
+        visit(&mut meena, &mut west);
+        visit(&mut meena, &mut east);
+        visit(&mut asha, &mut east);
+        visit(&mut ravi, &mut west);
+        let bill = asha.bill(&id).unwrap();
+        assert_eq!([&ravi, &meena].map(|it| it.bill(&id).unwrap()), [bill.clone(), bill.clone()]);
+        assert_eq!((&*bill.note, bill.items.len()), ("with tip", 2));
+        let [dispute] = &bill.disputes[..] else { panic!("{bill:?}") };
+        let mut sums: Vec<&str> = dispute.texts.iter().map(|it| &*it.text).collect();
+        sums.sort_unstable();
+        assert_eq!((&*dispute.what, sums), ("sum", vec!["125000", "130000"]));
+
+        change(&mut ravi, &id, Change::Agree("sum".to_owned(), "125000".to_owned()));
+        [&mut ravi, &mut asha].into_iter().for_each(|it| _ = visit(it, &mut bank));
+        let bill = asha.bill(&id).unwrap();
+        assert_eq!((bill.heading.minor, bill.disputes.len()), (125_000, 0));
+        assert_eq!(
+            visit(&mut asha, &mut bank) + visit(&mut ravi, &mut bank),
+            0,
+            "it comes to rest"
+        );
+    }
+}
+
+#[test]
+fn a_full_group_takes_nothing_more_until_a_bill_is_removed() {
+    let ([mut asha, mut ravi], mut board) = friends(["Asha", "Ravi"]);
+    let id = add(&mut asha, "Notes", 100);
+    // Letters that nothing compresses.
+    let noise = |letters: usize| -> String {
+        let bytes: Vec<u8> = (0..letters.div_ceil(16)).flat_map(|_| entropy()).collect();
+        let letter =
+            |it: &[u8]| char::from_u32(0x2_0000 + u32::from(it[0] & 127) * 256 + u32::from(it[1]));
+        bytes.chunks(2).filter_map(letter).take(letters).collect()
+    };
+    let refused = loop {
+        let added = Edit::Add { title: noise(80), minor: 1, at: 0 };
+        let note = |id| Edit::Bill(id, Change::Note(noise(500)));
+        let done = asha.edit(added, &entropy());
+        if let Err(why) =
+            done.and_then(|()| asha.edit(note(asha.view().bills[0].id.clone()), &entropy()))
+        {
+            break why;
+        }
+    };
+    assert_eq!(refused, Refusal::Full);
+    [&mut asha, &mut ravi].into_iter().for_each(|it| _ = visit(it, &mut board));
+    assert_eq!(ravi.view().bills, asha.view().bills);
+    for bill in &ravi.view().bills[..3] {
+        ravi.edit(Edit::Bill(bill.id.clone(), Change::Remove), &entropy()).unwrap();
+    }
+    assert_eq!(change(&mut ravi, &id, Change::Sum(7)).heading.minor, 7);
+}

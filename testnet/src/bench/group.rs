@@ -1,0 +1,141 @@
+//! What a large group costs a phone: twenty people, a thousand edits. It is made here, and merged by the module of a real page.
+
+use crate::browser::Window;
+use anyhow::{Context, Result};
+use data_encoding::BASE64;
+use hundi_engine::board::Answer;
+use hundi_groups::edit::{Change, Edit};
+use hundi_groups::split::Split;
+use hundi_groups::{Group, Person};
+use hundi_ledger::codec;
+use serde_json::json;
+
+const MEMBERS: usize = 20;
+/// So many bills, and so many edits of each.
+const BILLS: (usize, usize) = (40, 25);
+
+/// Opens a stored group, and times a board's answer until the group can be stored and shown. The one in the middle counts.
+const MERGE: &str = "return (async () => {
+    const { call } = await import('/page/call.js');
+    const { exports } = (await WebAssembly.instantiateStreaming(fetch('/page/groups/groups.wasm'))).instance;
+    const [stored, answer] = CASE.map((text) => Uint8Array.from(atob(text), (it) => it.charCodeAt(0)));
+    const times = Array.from({ length: 7 }, () => {
+        call(exports, 'open', stored);
+        const begun = performance.now();
+        call(exports, 'hear', answer);
+        const { bills } = call(exports, { view: {} }).reply.answer.group;
+        if (bills.length < BILLS) throw new Error('nothing was merged');
+        return performance.now() - begun;
+    });
+    return Math.ceil(times.sort((one, other) => one - other)[3]);
+})()";
+
+/// The group as phones have stored it, and the parcel with all its edits.
+#[derive(Debug)]
+pub struct Large {
+    /// One that has all of it.
+    pub whole: Vec<u8>,
+    /// By what they are called: one that lacks the last edit, one that has made another meanwhile, and one that has missed all.
+    behind: [(&'static str, Vec<u8>); 3],
+    answer: Vec<u8>,
+}
+
+struct People {
+    groups: Vec<Group>,
+    drawn: u64,
+}
+
+impl People {
+    fn entropy(&mut self) -> [u8; 32] {
+        self.drawn += 1;
+        *blake3::hash(&self.drawn.to_le_bytes()).as_bytes()
+    }
+
+    fn answer(&mut self, from: usize) -> Answer {
+        let entropy = self.entropy();
+        Answer { parcel: self.groups[from].ask(Some(&entropy)).parcel, wants: false }
+    }
+
+    fn tell(&mut self, from: usize, to: usize) {
+        let answer = self.answer(from);
+        self.groups[to].hear(&answer);
+    }
+
+    fn edit(&mut self, who: usize, edit: Edit) -> Result<()> {
+        let entropy = self.entropy();
+        Ok(self.groups[who].edit(edit, &entropy)?)
+    }
+
+    /// A dinner with four dishes, for which many say what they had.
+    fn dine(&mut self, who: usize, number: usize) -> Result<()> {
+        let title = format!("Dinner number {number} at Ravi's");
+        self.edit(who, Edit::Add { title, minor: 124_000, at: 1_800_000_000 })?;
+        let view = self.groups[who].view();
+        for step in 1..BILLS.1 {
+            let items = self.groups[who].bill(&view.bills[0].id).context("its bill")?.items;
+            let member = view.members[(number + step) % MEMBERS].id.clone();
+            let change = match step {
+                1 => Change::Split(Split::Items),
+                2..6 => Change::Item(format!("Dish {}", number * step), 9_000 + step as u64),
+                6..10 => Change::Sum(120_000 + step as u64),
+                _ => Change::Had(items[step % items.len()].id.clone(), member, true),
+            };
+            self.edit(who, Edit::Bill(view.bills[0].id.clone(), change))?;
+        }
+        Ok(())
+    }
+}
+
+impl Large {
+    /// Makes it.
+    ///
+    /// # Errors
+    /// When an edit is refused.
+    pub fn new() -> Result<Self> {
+        let mut people = People { groups: Vec::new(), drawn: 0 };
+        for who in 0..MEMBERS {
+            let entropy = people.entropy();
+            let device = format!("1-{}", blake3::hash(&entropy).to_hex());
+            let me = Person { name: format!("Lakshmi Narayanan {who}"), device };
+            people.groups.push(match people.groups.first().and_then(Group::invitation) {
+                Some(invitation) => Group::join(invitation, me, &entropy)?,
+                None => Group::begin("The whole street", me, &entropy)?,
+            });
+            people.tell(who.saturating_sub(1), who);
+        }
+        people.tell(MEMBERS - 1, 0);
+        let mut away = Group::open(&people.groups[0].save())?;
+        away.edit(Edit::Add { title: "Taxi".to_owned(), minor: 400, at: 0 }, &people.entropy())?;
+        let mut last = 0;
+        for number in 0..BILLS.0 {
+            let who = 1 + number % (MEMBERS - 1);
+            people.tell(last, who);
+            people.dine(who, number)?;
+            last = who;
+        }
+        people.tell(last, 0);
+        let near = people.groups[0].save();
+        people.edit(0, Edit::Name("Our street".to_owned()))?;
+        people.edit(last, Edit::Name("The street".to_owned()))?;
+        let behind = [("next", near), ("crossed", people.groups[0].save()), ("away", away.save())];
+        Ok(Self {
+            whole: people.groups[last].save(),
+            behind,
+            answer: codec::encode(&people.answer(last)),
+        })
+    }
+
+    /// Milliseconds that a page takes in each of the cases.
+    ///
+    /// # Errors
+    /// When it merges nothing.
+    pub fn merge(&self, page: &Window<'_>) -> Result<Vec<(&'static str, u64)>> {
+        let one = |(name, stored): &(&'static str, Vec<u8>)| {
+            let case = json!([BASE64.encode(stored), BASE64.encode(&self.answer)]).to_string();
+            let ms =
+                page.run(&MERGE.replace("BILLS", &BILLS.0.to_string()).replace("CASE", &case))?;
+            Ok((*name, ms.as_u64().context("a number")?))
+        };
+        self.behind.iter().map(one).collect()
+    }
+}

@@ -1,0 +1,314 @@
+//! Groups on real phones: edited with and without a network, at boxes, late, and by a page that is not the newest.
+
+use super::village::{BOXES, Street};
+use super::{keep, keeps_page, paste};
+use crate::accessible::Judge;
+use hundi_testnet::browser::{Driver, Window};
+use hundi_testnet::counter::{Counter, PHONE};
+use hundi_testnet::road::Road;
+use hundi_testnet::town::paths;
+use hundi_testnet::town::world::copy_dir;
+use hundi_testnet::village::VillageBox;
+use serde_json::{Value, json};
+
+/// Phones that have joined their bank, each by a road of its own.
+fn phones<'d, const N: usize>(
+    bank: &Counter,
+    driver: &'d Driver,
+    names: [&str; N],
+) -> [(Window<'d>, Road); N] {
+    names.map(|name| {
+        let road = Road::new(bank.people().unwrap()).unwrap();
+        let phone = driver.open_by(PHONE, &road).unwrap();
+        bank.invite(&phone, name).unwrap();
+        bank.join(&phone, |_| ()).unwrap();
+        keeps_page(&phone);
+        phone.run("window.confirm = () => true").unwrap();
+        (phone, road)
+    })
+}
+
+/// From wherever somebody is, as after closing the page.
+fn open_groups(phone: &Window<'_>) {
+    phone.run("window.isOld = true; location.reload()").unwrap();
+    let purse = "return !window.isOld && (document.querySelector('.purse')?.click(), Boolean(document.querySelector('.leads')))";
+    phone.until(|| Ok(phone.run(purse).is_ok_and(|it| it == true)), "the purse").unwrap();
+    phone.run("window.confirm = () => true").unwrap();
+    phone.press("Groups").unwrap();
+}
+
+fn open_bill(phone: &Window<'_>, title: &str) {
+    open_groups(phone);
+    phone.press("Friday").unwrap();
+    phone.press(title).unwrap();
+}
+
+/// Returns the invitation's link.
+fn begin(phone: &Window<'_>) -> String {
+    phone.press("New group").unwrap();
+    phone.write("input[name=group]", "Friday").unwrap();
+    phone.press("Start the group").unwrap();
+    phone.run("navigator.clipboard.writeText = async (text) => { window.copied = text; }").unwrap();
+    phone.press("Copy it as a link").unwrap();
+    phone.sees("Copied").unwrap();
+    phone.run("return window.copied").unwrap().as_str().unwrap().to_owned()
+}
+
+fn join(phone: &Window<'_>, link: &str) {
+    phone.press("Pay somebody").unwrap();
+    phone.sees("paste").unwrap();
+    paste(phone, &format!("Come along: {link}"));
+    phone.press("Join").unwrap();
+    phone.sees("New bill").unwrap();
+}
+
+fn add_bill(phone: &Window<'_>, title: &str, sum: &str) {
+    phone.press("New bill").unwrap();
+    phone.write("input[name=title]", title).unwrap();
+    phone.write("input[name=sum]", sum).unwrap();
+    phone.press("Split it").unwrap();
+    phone.sees("Who gets the money").unwrap();
+}
+
+/// Selects what a field has, types over it, and presses the keyboard's key.
+fn retype(phone: &Window<'_>, name: &str, text: &str) {
+    phone
+        .write(&format!("input[name={name}]"), &format!("\u{e009}a\u{e000}{text}\u{e007}"))
+        .unwrap();
+}
+
+fn has_note(phone: &Window<'_>, text: &str) {
+    let note = "return document.querySelector('input[name=note]')?.value";
+    phone.until(|| Ok(phone.run(note)? == text), text).unwrap();
+}
+
+fn tick(phone: &Window<'_>, label: &str) {
+    let tick = format!(
+        "const found = [...document.querySelectorAll('label')].find((it) => it.textContent === {}); found?.click(); return Boolean(found)",
+        json!(label)
+    );
+    phone.until(|| Ok(phone.run(&tick)? == true), label).unwrap();
+}
+
+fn held(bank: &Counter) -> u64 {
+    let holds: Value = bank.client().get("/v1/holds").unwrap();
+    holds["holds"].as_array().unwrap().iter().map(|it| it["held_minor"].as_u64().unwrap()).sum()
+}
+
+fn has(phone: &Window<'_>, sum: &str) {
+    phone.run("location.reload()").unwrap();
+    phone.sees(&format!("You have {sum} ")).unwrap();
+}
+
+#[test]
+fn five_share_a_dinner_two_edit_without_a_network_and_one_says_no() {
+    let (bank, driver, judge) = (Counter::open().unwrap(), Driver::start().unwrap(), Judge::new());
+    let all = phones(&bank, &driver, ["Asha", "Ravi", "Meena", "Kiran", "Dev"]);
+    let [(asha, _), (ravi, ravis), (meena, meenas), (kiran, _), (dev, _)] = &all;
+    let seen = |phone: &Window<'_>, text: &str, name: &str| {
+        phone.sees(text).unwrap();
+        keep(phone, name);
+        judge.look(phone, name);
+    };
+    let has_module = "return caches.match('/page/groups/groups.wasm').then(Boolean)";
+    assert_eq!(asha.run(has_module).unwrap(), false, "a wallet does not grow by groups");
+    open_groups(asha);
+    seen(asha, "Share a bill, and pay it once", "groups-none");
+    let link = begin(asha);
+    [ravi, meena, kiran, dev].into_iter().for_each(|phone| join(phone, &link));
+    seen(asha, "Dev", "groups-people");
+    asha.press("To the bills").unwrap();
+    add_bill(asha, "Dinner", "1,240");
+    seen(asha, "₹248", "groups-bill");
+
+    // Two lose their network, close the page, and each corrects the sum.
+    for (phone, road, sum) in [(ravi, ravis, "1300"), (meena, meenas, "१२५०")] {
+        phone.sees("Dinner").unwrap();
+        road.close();
+        open_bill(phone, "Dinner");
+        retype(phone, "sum", sum);
+        phone.sees("Saved on this phone").unwrap();
+    }
+    retype(meena, "note", "with the tip");
+    meena.press("Collect ₹1,250").unwrap();
+    meena.sees("any member with a network can collect it").unwrap();
+    [ravis, meenas].into_iter().for_each(Road::reopen);
+    has_note(asha, "with the tip");
+    seen(asha, "Which is right?", "groups-dispute");
+    asha.sees("Ravi: ₹1,300").unwrap();
+    asha.press("Meena: ₹1,250").unwrap();
+    asha.until(|| Ok(!asha.text()?.contains("Which is right?")), "one sum").unwrap();
+    asha.press("Collect ₹1,250").unwrap();
+    seen(asha, "pays Asha when all have paid", "groups-collect");
+    asha.press("Ask everybody to pay").unwrap();
+    asha.sees("1 of 5 have paid").unwrap();
+
+    // Meena pays in the group, Kiran on his first screen. Dev will not.
+    meena.press("Pay my ₹250").unwrap();
+    kiran.run("location.reload()").unwrap();
+    seen(kiran, "Dinner: ₹250", "groups-card");
+    kiran.run("document.querySelector('.card .do').click()").unwrap();
+    for phone in [meena, kiran] {
+        phone.press("Pay ₹250").unwrap();
+        phone.sees("Open the bill").unwrap();
+    }
+    seen(kiran, "Held by the bank until all have paid", "groups-held");
+    open_bill(dev, "Dinner");
+    seen(dev, "3 of 5 have paid", "groups-paying");
+    assert_eq!(held(&bank), 50_000);
+    dev.press("I will not pay this").unwrap();
+    seen(asha, "Dev said no.", "groups-refused");
+    kiran.sees("your share came back").unwrap();
+    assert_eq!(held(&bank), 0);
+
+    // He had only tea.
+    tick(asha, "By item");
+    for (item, price) in [("Thali", "1200"), ("Tea", "50")] {
+        asha.write("input[name=what]", item).unwrap();
+        asha.write("input[name=price]", price).unwrap();
+        asha.press("Add").unwrap();
+        asha.sees(item).unwrap();
+        asha.until(
+            || Ok(asha.run("return document.querySelector('input[name=what]').value")? == ""),
+            "an empty line",
+        )
+        .unwrap();
+    }
+    for (item, member) in [(0, 0), (0, 1), (0, 2), (0, 3), (1, 4)] {
+        asha.run(&format!(
+            "document.querySelectorAll('.steps .pills')[{item}].elements[{member}].click()"
+        ))
+        .unwrap();
+    }
+    asha.until(|| Ok(asha.text()?.matches("₹300").count() == 4), "four thalis").unwrap();
+    seen(asha, "₹50", "groups-items");
+    asha.press("Collect ₹1,250").unwrap();
+    asha.press("Ask everybody to pay").unwrap();
+    for (phone, share) in [(ravi, "₹300"), (meena, "₹300"), (kiran, "₹300"), (dev, "₹50")] {
+        open_bill(phone, "Dinner");
+        phone.press(&format!("Pay my {share}")).unwrap();
+        phone.press(&format!("Pay {share}")).unwrap();
+        phone.sees("Open the bill").unwrap();
+    }
+    dev.sees("You can go").unwrap();
+    seen(asha, "Paid to Asha", "groups-paid");
+    asha.press("Back").unwrap();
+    seen(asha, "5 people", "groups-group");
+    assert_eq!(held(&bank), 0);
+    for (phone, sum) in [(asha, "₹5,950"), (kiran, "₹4,700"), (dev, "₹4,950")] {
+        has(phone, sum);
+    }
+}
+
+#[test]
+fn two_villages_edit_one_bill_and_whoever_walks_between_them_carries_it() {
+    Street::play("groups", |street| {
+        let (bank, driver) = (Counter::open().unwrap(), Driver::alone().unwrap());
+        let [mut east, west] =
+            [0, 1].map(|at| street.at_box(|| VillageBox::start(&bank, BOXES[at], &[])));
+        let all = phones(&bank, &driver, ["Asha", "Ravi", "Meena"]);
+        let [(asha, _), (ravi, _), (meena, _)] = &all;
+        open_groups(asha);
+        let link = begin(asha);
+        [ravi, meena].into_iter().for_each(|phone| join(phone, &link));
+        asha.sees("Meena").unwrap();
+        asha.press("To the bills").unwrap();
+        add_bill(asha, "Pump", "900");
+        let goes_to = |phone: &Window<'_>, village: &VillageBox| {
+            let known = json!([{ "name": village.name, "isUsed": true }]).to_string();
+            phone.run(&format!("localStorage.setItem('boxes', {})", json!(known))).unwrap();
+            open_bill(phone, "Pump");
+        };
+        [ravi, meena].into_iter().for_each(|phone| phone.sees("Pump").unwrap());
+        for (phone, road) in &all {
+            phone.answers("local-network", true).unwrap();
+            road.close();
+        }
+        goes_to(asha, &east);
+        goes_to(ravi, &west);
+        retype(asha, "note", "new valve");
+        retype(ravi, "sum", "1200");
+        goes_to(meena, &east);
+        has_note(meena, "new valve");
+        east.cut_power().unwrap();
+        goes_to(meena, &west);
+        has_note(ravi, "new valve");
+        meena.sees("₹400").unwrap();
+        assert!(asha.text().unwrap().contains("Collect ₹900"));
+        street.at_box(|| east.power_on());
+        goes_to(meena, &east);
+        asha.sees("Collect ₹1,200").unwrap();
+    });
+}
+
+/// No month passes here: the phone misses what a month brings. The bank's page changes meanwhile.
+#[test]
+fn who_was_long_away_or_has_an_older_page_catches_up_and_who_was_removed_does_not() {
+    let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let all = phones(&bank, &driver, ["Asha", "Ravi", "Meena"]);
+    let [(asha, _), (ravi, ravis), (meena, _)] = &all;
+    open_groups(asha);
+    let link = begin(asha);
+    join(ravi, &link);
+    asha.sees("Ravi").unwrap();
+    ravis.close();
+    open_groups(ravi);
+    ravi.press("Friday").unwrap();
+    add_bill(ravi, "Bus", "60");
+
+    let page = tempfile::tempdir().unwrap();
+    copy_dir(&paths::page().unwrap(), page.path()).unwrap();
+    std::fs::write(page.path().join("groups/newer.txt"), "another version").unwrap();
+    bank.serve(page.path()).unwrap();
+    meena.press("Pay somebody").unwrap();
+    meena.sees("paste").unwrap();
+    paste(meena, &link);
+    meena.sees("your bank's newest wallet").unwrap();
+    meena.press("Try again").unwrap();
+    meena
+        .until(|| Ok(meena.text().is_ok_and(|it| it.contains("You are invited"))), "the invitation")
+        .unwrap();
+    meena.press("Join").unwrap();
+    asha.sees("Meena").unwrap();
+
+    let month = "return (async () => {
+        const store = await import('/page/groups/store.js');
+        const [{ id }] = await store.all();
+        for (let day = 1; day <= 30; day++) {
+            await store.edit(id, { add: { title: `Milk ${day}`, minor: 3000, at: 1_800_000_000 } });
+            const bill = (await store.view(id)).group.bills[0].id;
+            for (const sum of [3100, 3200, 3300]) await store.edit(id, { bill: [bill, { sum }] });
+        }
+    })()";
+    asha.run(month).unwrap();
+    meena.sees("Milk 30").unwrap();
+    asha.run("scrollTo(0, document.body.scrollHeight)").unwrap();
+    asha.press("Remove Meena").unwrap();
+    asha.sees("earlier invitations have ended").unwrap();
+    asha.press("To the bills").unwrap();
+    add_bill(asha, "Present", "500");
+    meena.sees("The others go on without you").unwrap();
+
+    // His page is the older one, and has its groups.
+    ravis.reopen();
+    ravi.press("Back").unwrap();
+    ["Present", "Milk 1", "Bus", "2 people"].into_iter().for_each(|it| ravi.sees(it).unwrap());
+    asha.press("Back").unwrap();
+    asha.sees("Bus").unwrap();
+    assert!(!meena.text().unwrap().contains("Present"));
+
+    // The newer one comes with them, so that they open without a network.
+    let waits = "return navigator.serviceWorker.getRegistration().then((it) => it.update().catch(() => {}).then(() => Boolean(it.waiting)))";
+    ravi.until(|| Ok(ravi.run(waits)? == true), "a version that waits").unwrap();
+    let newer = "return caches.keys().then((all) => Promise.all(all.map((it) => caches.match('/page/groups/groups.wasm', { cacheName: it }))))
+        .then((all) => all.map(Boolean))";
+    assert_eq!(ravi.run(newer).unwrap(), json!([true, true]));
+    ravi.press("2 people").unwrap();
+    ravi.sees("Leave").unwrap();
+    ravi.run("scrollTo(0, document.body.scrollHeight)").unwrap();
+    ravi.press("Leave").unwrap();
+    asha.sees("Invite people").unwrap();
+    let kept =
+        "return import('/page/groups/store.js').then((it) => it.all()).then((all) => all.length)";
+    ravi.until(|| Ok(ravi.run(kept)? == 0), "nothing is kept").unwrap();
+}
