@@ -22,7 +22,7 @@ const chosen = () => localStorage.getItem(FIRST) ?? (table && window.name);
 
 function isShop(all) {
   const last = all.filter((it) => it.kind === "payment").slice(0, TELLING);
-  return chosen() ? chosen() === "types" : last.filter((it) => it.direction === "out").length <= last.length / 2;
+  return chosen() ? chosen() === "types" : last.filter((it) => it.direction === "out" || it.hold).length <= last.length / 2;
 }
 
 /** Whoever chooses nothing gets what the last payments ask for. */
@@ -115,7 +115,7 @@ export function Home(all) {
   return html`<section class="screen till">${!isTold && html`<${Toast} arrived=${arrived} />`}
     <div class="above">${told || html`${cover}
       <div class="body">${waits}<div class="head">${list[0] && waits.length === 0 ? html`<${Row} payment=${list[0]} go=${go} isDated />` : groups || html`<span />`}${history}</div></div>
-      <div class="middle"><${Sum} as="h1" text=${typing(text, currency)} aria-live="polite" />
+      <div class="middle ${text || memo || problem ? "" : "unused"}"><${Sum} as="h1" text=${typing(text, currency)} aria-live="polite" />
         <input class="plain" aria-label=${say("what-for")} placeholder=${say("what-for")} maxlength="60" value=${memo} onInput=${(it) => setMemo(it.target.value)} />
         <${Problem} text=${problem} /></div>`}</div>
     <${Keys} press=${press} />

@@ -18,7 +18,9 @@ export function tellApart(payments) {
 }
 
 /** A name: the reader's own, else the one that the bank has verified, else the beginning of a key; with that where two have one name. */
-export function called({ name, counterparty, payee }) {
+export function called({ name, counterparty, payee, kind, hold }) {
+  // Its payee has never had a share that returns.
+  if (hold && kind === "refund") return say("the-bank");
   const author = counterparty ?? payee ?? "";
   if (!author && !name) return say("line-counter");
   return ownName(author) ?? (author && shared.has(name) ? `${name} (${author.slice(2, 6)})` : name) ?? `${author.slice(0, 10)}…`;

@@ -82,7 +82,7 @@ function Group(all) {
   const row = (bill) => html`<button key=${bill.id} class="entry line" onClick=${() => open("Bill", { id, billId: bill.id })}><span class="who">${bill.title}</span><b class="much">${money(bill.minor, currency)}</b>
     <span class="who small">${standing(holds[bill.reference], bill)}</span><span class="soft small right">${shortDay(bill.at)}</span></button>`;
   return html`<${Screen} title=${group.name} problem=${problem} back=${back} button=${html`<button class="do" onClick=${() => open("NewBill", { id })}>${say("g-new-bill")}</button>`}>
-    <button class="leads" onClick=${() => open("People", { id })}><span>${people.length > 1 ? say("g-so-many", { count: people.length }) : say("g-invite")}</span>
+    <button class="leads" onClick=${() => open("People", { id })}><span>${people.length > 1 ? say("g-so-many", { count: people.length }) : say(group.invitation ? "g-invite" : "g-only-you")}</span>
       <span class="seals">${people.slice(0, 5).map((it) => html`<${Seal} name=${it.name} />`)}</span><${Icon} name="next" /></button>
     <${News} ...${all} />${group.trouble === "shut-out" && forget}
     ${group.bills.length > 0 ? html`<div>${group.bills.map(row)}</div>` : html`<p class="soft">${say("g-no-bills")}</p>`}</${Screen}>`;

@@ -28,11 +28,12 @@ export function NewBill({ id, group, own, balance: { currency }, edit, open }) {
     <label><span class="small">${say("how-much", { currency: sign(currency) })}</span><input name="sum" class="large" inputmode="decimal" /></label></${Screen}>`;
 }
 
-/** A shop that is paid by all: any of its codes says who it is. */
-export function Shop({ id, billId, change, open }) {
+/** A shop that is paid by all. Not by the code of a sale: its phone would go on waiting, and somebody might pay that, too. */
+export function Shop({ id, billId, own, change, open }) {
   const back = () => open("Bill", { id, billId });
   const read = async (uri) => {
     const asked = await ask("/v1/requests/read", { uri });
+    if (asked.amount_minor || !(asked.standing || asked.expires > bankNow(own) + 86_400)) throw new Error(say("g-sale"));
     await change({ to_shop: { device: asked.payee, name: called(asked) } });
     back();
     return true;
@@ -103,7 +104,11 @@ export function Bill(all) {
   const payees = group.members.filter((it) => !it.is_gone || it.id === bill.to.id);
   const split = (it) => html`<label class="pill"><input type="radio" name="split" checked=${bill.split === it} onChange=${doing({ split: it })} />${say(`g-${it}`)}</label>`;
   const parts = { group, bill, people, currency, change, doing, trying };
-  const collect = bill.minor > 0 ? html`<button class="do" onClick=${() => open("Collect", { id, billId })}>${say("g-collect", { sum: money(bill.minor, currency) })}</button>` : html`<${Gap} />`;
+  const next = () => {
+    const wrong = document.querySelector(".group input:invalid");
+    wrong ? wrong.focus() : open("Collect", { id, billId });
+  };
+  const collect = bill.minor > 0 ? html`<button class="do" onClick=${next}>${say("g-collect", { sum: money(bill.minor, currency) })}</button>` : html`<${Gap} />`;
   return html`<${Screen} title=${group.name} problem=${problem} back=${back} button=${collect}>
     ${(hold || bill.is_asked) && html`<p class="note problem" role="status">${standing(hold, bill, group)}</p>`}
     ${bill.disputes.map((dispute) => html`<${Dispute} key=${dispute.what} ...${parts} dispute=${dispute} choose=${doing} />`)}

@@ -11,7 +11,7 @@ const SENT_WITHIN = 10_000;
 /** What a member is called. Two of one name are told apart. */
 export function nameOf({ members }, id) {
   const { name } = members.find((it) => it.id === id) ?? {};
-  const same = members.filter((it) => it.name === name).map((it) => it.id);
+  const same = members.filter((it) => it.name === name && !it.is_gone).map((it) => it.id);
   return !name ? say("g-somebody") : same.indexOf(id) > 0 ? `${name} (${same.indexOf(id) + 1})` : name;
 }
 
@@ -47,15 +47,19 @@ export const Screen = ({ title, corner, problem, back, button, submit, children 
 export function Field({ label, value, save, isQuiet, ...rest }) {
   const [text, setText] = useState(null);
   const [problem, setProblem] = useState("");
-  const leave = useRef(null);
+  const [leave, input] = [useRef(null), useRef(null)];
+  const tell = (problem) => {
+    input.current?.setCustomValidity(problem);
+    setProblem(problem);
+  };
   leave.current = async () => {
     if (text === null) return;
     try {
+      tell("");
       if (text !== value) await save(text);
       setText((now) => (now === text ? null : now));
-      setProblem("");
     } catch (refused) {
-      setProblem(refused.message);
+      tell(refused.message);
     }
   };
   useEffect(() => {
@@ -66,7 +70,7 @@ export function Field({ label, value, save, isQuiet, ...rest }) {
       hidden();
     };
   }, []);
-  return html`<label><span class=${isQuiet ? "unseen" : "small"}>${label}</span><input ...${rest} value=${text ?? value} aria-invalid=${Boolean(problem)}
+  return html`<label><span class=${isQuiet ? "unseen" : "small"}>${label}</span><input ref=${input} ...${rest} value=${text ?? value} aria-invalid=${Boolean(problem)}
     onInput=${(it) => setText(it.target.value)} onBlur=${() => leave.current()} onKeyDown=${(it) => it.key === "Enter" && it.target.blur()} /></label><${Problem} text=${problem} />`;
 }
 

@@ -72,7 +72,7 @@ pub struct Bill {
     pub to: Member,
     /// How it is split.
     pub split: Split,
-    /// For every member, in their order.
+    /// For everybody who is in the group or was, in the order in which they came.
     pub parts: Vec<Part>,
     /// What was bought.
     pub items: Vec<Item>,
@@ -149,32 +149,65 @@ impl Group {
 
     /// One bill, unless it was removed.
     pub fn bill(&self, id: &str) -> Option<Bill> {
-        let document = &self.document;
-        let (heading, items) = (heading(document, id)?, items(document, id));
+        let (document, people) = (&self.document, people(&self.document));
+        let (heading, items) = (heading(document, id)?, items(document, id, &people));
         let text = |what: &str| document.text(&format!("b/{id}/{what}"));
-        let members: Vec<Member> = document.members().into_iter().map(Member::from).collect();
-        let weight = |it: &Member| {
-            let unsaid = u64::from(!it.is_gone && !heading.is_asked);
-            text(&format!("w/{}", it.id)).parse().unwrap_or(unsaid).min(WEIGHT_MAX)
+        let weight = |it: &Person| {
+            let unsaid = u64::from(!it.member.is_gone && !heading.is_asked);
+            it.said(document, &format!("b/{id}/w/")).parse().unwrap_or(unsaid).min(WEIGHT_MAX)
         };
-        let weights: Vec<u64> = members.iter().map(weight).collect();
+        let weights: Vec<u64> = people.iter().map(weight).collect();
         let takes_part: Vec<u64> = weights.iter().map(|it| u64::from(*it > 0)).collect();
         let split = Split::read(text("split")).unwrap_or_default();
         let by = match split {
-            Split::Equal => takes_part,
             Split::Shares => weights.clone(),
-            Split::Items => eaten(&items, &members, &takes_part),
+            Split::Items if items.iter().any(|it| it.minor > 0) => {
+                eaten(&items, &people, &takes_part)
+            }
+            Split::Equal | Split::Items => takes_part,
         };
-        let parts = members.iter().zip(weights).zip(divide(heading.minor, &by));
+        let parts = people.iter().zip(weights).zip(divide(heading.minor, &by));
         let parts =
-            parts.map(|((it, weight), minor)| Part { member: it.id.clone(), weight, minor });
+            parts.map(|((it, weight), minor)| Part { member: it.member.id.clone(), weight, minor });
         let (device, name) = text("to").split_once(' ').unwrap_or_default();
         let shop =
             Member { id: String::new(), name: name.into(), device: device.into(), is_gone: false };
-        let to = members.iter().find(|it| it.id == text("to")).cloned().unwrap_or(shop);
+        let to = people.iter().find(|it| it.ids.iter().any(|id| id == text("to")));
+        let to = to.map_or(shop, |it| it.member.clone());
         let (note, disputes) = (text("note").to_owned(), disputes(document, id));
         Some(Bill { heading, note, to, split, parts: parts.collect(), items, disputes })
     }
+}
+
+/// Whoever has left and come back on the same phone is one person in a bill.
+struct Person {
+    member: Member,
+    /// Those that it has had, the latest last.
+    ids: Vec<String>,
+}
+
+impl Person {
+    /// What stands for it under a name that begins so.
+    fn said<'a>(&self, document: &'a Document, begin: &str) -> &'a str {
+        let mut said = self.ids.iter().rev().map(|id| document.text(&format!("{begin}{id}")));
+        said.find(|it| !it.is_empty()).unwrap_or_default()
+    }
+}
+
+fn people(document: &Document) -> Vec<Person> {
+    let mut people: Vec<Person> = Vec::new();
+    for member in document.members().into_iter().map(Member::from) {
+        match people.iter_mut().find(|it| it.member.device == member.device) {
+            Some(person) => {
+                person.ids.push(member.id.clone());
+                if person.member.is_gone || !member.is_gone {
+                    person.member = member;
+                }
+            }
+            None => people.push(Person { ids: vec![member.id.clone()], member }),
+        }
+    }
+    people
 }
 
 /// A sum that is none counts as nothing.
@@ -185,7 +218,8 @@ fn minor(text: &str) -> u64 {
 fn heading(document: &Document, id: &str) -> Option<Heading> {
     let text = |what: &str| document.text(&format!("b/{id}/{what}"));
     let (reference, at) = text("made").split_once(' ')?;
-    let of_items = || items(document, id).iter().fold(0, |sum, it| it.minor.saturating_add(sum));
+    let of_items =
+        || items(document, id, &[]).iter().fold(0, |sum, it| it.minor.saturating_add(sum));
     Some(Heading {
         id: id.to_owned(),
         reference: hex(&people::unhex::<[u8; 16]>(reference)?),
@@ -196,14 +230,13 @@ fn heading(document: &Document, id: &str) -> Option<Heading> {
     })
 }
 
-fn items(document: &Document, bill: &str) -> Vec<Item> {
+fn items(document: &Document, bill: &str, people: &[Person]) -> Vec<Item> {
     let item = |id: &str| {
         let begin = format!("b/{bill}/i/{id}/");
         let text = |what: &str| document.text(&format!("{begin}{what}"));
         let said = format!("{begin}w/");
-        let had =
-            document.under(&said).filter(|(_, it)| it.last().is_some_and(|it| it.text == "1"));
-        let had = had.map(|(member, _)| member.to_owned()).collect();
+        let had = people.iter().filter(|it| it.said(document, &said) == "1");
+        let had = had.map(|it| it.member.id.clone()).collect();
         Item { id: id.to_owned(), name: text("name").to_owned(), minor: minor(text("price")), had }
     };
     let begin = format!("b/{bill}/i/");
@@ -211,10 +244,11 @@ fn items(document: &Document, bill: &str) -> Vec<Item> {
 }
 
 /// What each member had, in money.
-fn eaten(items: &[Item], members: &[Member], takes_part: &[u64]) -> Vec<u64> {
-    let mut eaten = vec![0_u64; members.len()];
+fn eaten(items: &[Item], people: &[Person], takes_part: &[u64]) -> Vec<u64> {
+    let mut eaten = vec![0_u64; people.len()];
     for item in items {
-        let had: Vec<u64> = members.iter().map(|it| item.had.contains(&it.id).into()).collect();
+        let had: Vec<u64> =
+            people.iter().map(|it| item.had.contains(&it.member.id).into()).collect();
         let parts = divide(item.minor, if had.contains(&1) { &had } else { takes_part });
         eaten.iter_mut().zip(parts).for_each(|(sum, part)| *sum = sum.saturating_add(part));
     }

@@ -68,8 +68,6 @@ pub fn run() -> Result<Report> {
         for window in [&ravi, &asha] {
             window.command("Emulation.setCPUThrottlingRate", &json!({ "rate": rate }))?;
         }
-        let merged = large.merge(&ravi)?.into_iter();
-        figures.extend(merged.map(|(case, ms)| (format!("merge_{case}_ms{ending}"), ms)));
         let mut measure = |name: &str, one: &dyn Fn() -> Result<u64>| -> Result<()> {
             let mut all = (0..ROUNDS).map(|_| one()).collect::<Result<Vec<u64>>>()?;
             all.sort_unstable();
@@ -90,6 +88,12 @@ pub fn run() -> Result<Report> {
         counter.gateway.resume()?;
         heard?;
         [&ravi, &asha].into_iter().try_for_each(|phone| call(phone, &[]))?;
+    }
+    // Last: a browser goes on compiling the module for a while.
+    for (ending, rate) in [("", 1), ("_slow", SLOWER)] {
+        ravi.command("Emulation.setCPUThrottlingRate", &json!({ "rate": rate }))?;
+        let merged = large.merge(&ravi)?.into_iter();
+        figures.extend(merged.map(|(case, ms)| (format!("merge_{case}_ms{ending}"), ms)));
     }
     let mut expectations = Expectations::default();
     for (name, goal) in GOALS {

@@ -25,7 +25,7 @@ fn a_bill_is_split_equally_by_shares_or_by_what_each_one_had() {
     assert_eq!(parts(&edit(Change::Weight(first, 0))), [0, 25_000, 75_000]);
 
     // Rice for all who take part, and fish for Ravi. The rest is tax and tip.
-    edit(Change::Split(Split::Items));
+    assert_eq!(parts(&edit(Change::Split(Split::Items))), [0, 50_000, 50_000]);
     edit(Change::Item("Rice".to_owned(), 20_000));
     let fish = edit(Change::Item("Fish".to_owned(), 60_000)).items[1].id.clone();
     assert_eq!(parts(&edit(Change::Had(fish.clone(), second, true))), [0, 87_500, 12_500]);
@@ -39,6 +39,23 @@ fn a_bill_is_split_equally_by_shares_or_by_what_each_one_had() {
     let late = join(&asha.invitation().unwrap(), "Late", &mut board);
     assert_eq!(parts(&late.bill(&id).unwrap()), [0, 10_000, 10_000, 0]);
     assert_eq!(parts(&late.bill(&open).unwrap()), [100; 4]);
+}
+
+#[test]
+fn who_leaves_and_comes_back_is_one_person_in_a_bill() {
+    let ([mut asha, mut ravi], mut board) = friends(["Asha", "Ravi"]);
+    let (id, before) = (add(&mut ravi, "Rent", 300), ravi.view().me);
+    for it in [Change::Split(Split::Shares), Change::Weight(before.clone(), 2)] {
+        change(&mut ravi, &id, it);
+    }
+    ravi.edit(Edit::Remove(before), &entropy()).unwrap();
+    [&mut ravi, &mut asha].into_iter().for_each(|it| _ = visit(it, &mut board));
+    asha.edit(Edit::Invite, &entropy()).unwrap();
+    visit(&mut asha, &mut board);
+    let mut back = join(&asha.invitation().unwrap(), "Ravi", &mut board);
+    let (bill, me) = (back.bill(&id).unwrap(), back.view().me);
+    assert_eq!((parts(&bill), &bill.to.id), (vec![100, 200], &me));
+    assert_eq!(parts(&change(&mut back, &id, Change::Weight(me, 0))), [300, 0]);
 }
 
 #[test]

@@ -11,7 +11,7 @@ use crate::register::holds::{self, Hold, Share};
 use crate::service::command::{act, change, read};
 use crate::service::holds::{Found, find, settle};
 use crate::service::money::{Transfer, transfer};
-use crate::service::{Service, parse, transfers};
+use crate::service::{Service, parse, sales, transfers};
 use crate::wire::holds::{AskShare, Hold as Told, OpenHold};
 use hundi_api::counter::{Accept, Answered, Payment, Request, Together};
 use hundi_journal::account::CustomerId;
@@ -81,7 +81,14 @@ async fn draft(
     }
     let (by, own) = me.account(None)?;
     app.counter.looks_up(&me.key)?;
-    let (to, row) = payees::payee(app, me, &body.to, &[own.currency]).await?.account;
+    let named = payees::payee(app, me, &body.to, &[own.currency]).await?;
+    if named.asked.as_ref().is_some_and(|it| sales::sale(it).is_some() || it.amount.is_some()) {
+        // Its shop would not know that it was paid, and somebody might pay it once more.
+        let detail =
+            "this code is for one payment by one person: name the shop by its code for the wall";
+        return Err(Problem::conflict(detail).because("sale"));
+    }
+    let (to, row) = named.account;
     let (mut shares, mut sum) = (Vec::with_capacity(body.shares.len()), Amount::ZERO);
     for asked in &body.shares {
         sum = sum.add(Amount::new(asked.amount_minor)?)?;

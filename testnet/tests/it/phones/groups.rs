@@ -138,6 +138,11 @@ fn five_share_a_dinner_two_edit_without_a_network_and_one_says_no() {
     asha.sees("Ravi: ₹1,300").unwrap();
     asha.press("Meena: ₹1,250").unwrap();
     asha.until(|| Ok(!asha.text()?.contains("Which is right?")), "one sum").unwrap();
+    // A sum that cannot be read is not passed over.
+    retype(asha, "sum", "12,50");
+    asha.sees("12.50").unwrap();
+    asha.press("Collect ₹1,250").unwrap();
+    retype(asha, "sum", "1250");
     asha.press("Collect ₹1,250").unwrap();
     seen(asha, "pays Asha when all have paid", "groups-collect");
     asha.press("Ask everybody to pay").unwrap();
@@ -287,6 +292,15 @@ fn who_was_long_away_or_has_an_older_page_catches_up_and_who_was_removed_does_no
     asha.sees("earlier invitations have ended").unwrap();
     asha.press("To the bills").unwrap();
     add_bill(asha, "Present", "500");
+    // The code of a sale names no shop: it would stay open, and could be paid again.
+    let sale = "return import('/page/device.js').then(({ ask }) => ask('/v1/requests', { amount_minor: 50000 })).then((it) => it.uri)";
+    let sale = meena.run(sale).unwrap();
+    asha.run("const to = document.querySelector('select'); to.value = 'scan'; to.dispatchEvent(new Event('change'))").unwrap();
+    asha.sees("paste").unwrap();
+    paste(asha, sale.as_str().unwrap());
+    asha.sees("for one payment by one person").unwrap();
+    asha.press("Back").unwrap();
+    asha.sees("Who gets the money").unwrap();
     meena.sees("The others go on without you").unwrap();
 
     // His page is the older one, and has its groups.
@@ -307,7 +321,7 @@ fn who_was_long_away_or_has_an_older_page_catches_up_and_who_was_removed_does_no
     ravi.sees("Leave").unwrap();
     ravi.run("scrollTo(0, document.body.scrollHeight)").unwrap();
     ravi.press("Leave").unwrap();
-    asha.sees("Invite people").unwrap();
+    asha.sees("Only you so far").unwrap();
     let kept =
         "return import('/page/groups/store.js').then((it) => it.all()).then((all) => all.length)";
     ravi.until(|| Ok(ravi.run(kept)? == 0), "nothing is kept").unwrap();
