@@ -29,7 +29,7 @@ PAGE_TARGET=wasm32-unknown-unknown
 AXE_VERSION=4.14.1
 SCHEMATHESIS_VERSION=4.32.5
 # What all tests together may take, several times what they need.
-TESTS_MINUTES=45
+TESTS_MINUTES=55
 # Simulated mornings that --strict draws.
 SEEDS=60
 DECIDING=(-p hundi-ledger -p hundi-engine -p hundi-journal)

@@ -179,7 +179,7 @@ fn building(cargo: &OsStr, dir: &Path, programs: &[&str]) -> Command {
 /// when these change, and with them all that stands on them: minutes, here and again in the cargo that runs us.
 fn is_of_a_package(variable: &OsStr) -> bool {
     let name = variable.to_string_lossy();
-    name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_")
+    name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_") || name == "OUT_DIR"
 }
 
 #[cfg(test)]
@@ -194,6 +194,7 @@ mod tests {
         for name in ["CARGO_MANIFEST_DIR", "CARGO_PKG_VERSION_MAJOR"] {
             assert!(removed.contains(&(OsStr::new(name), None)), "{name} is passed on");
         }
+        assert!(is_of_a_package(OsStr::new("OUT_DIR")));
         assert!(!is_of_a_package(OsStr::new("CARGO_HOME")));
     }
 
