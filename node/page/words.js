@@ -43,8 +43,15 @@ function format(Kind, how, place = locale()) {
   return formats.get(name) ?? formats.set(name, new Kind(place, how)).get(name);
 }
 
-/** How many decimals people write. */
-export const decimals = (currency) => format(Intl.NumberFormat, { style: "currency", currency }, "en").resolvedOptions().maximumFractionDigits;
+/** The currencies that have not two decimals in the books, which go by ISO 4217. Browsers have other numbers for some. */
+const DECIMALS = [
+  [0, "BIF CLP DJF GNF ISK JPY KMF KRW PYG RWF UGX UYI VND VUV XAF XAG XAU XBA XBB XBC XBD XDR XOF XPD XPF XPT XSU XTS XUA XXX"],
+  [3, "BHD IQD JOD KWD LYD OMR TND"],
+  [4, "CLF UYW"],
+];
+
+/** How many decimals a currency has. */
+export const decimals = (currency) => DECIMALS.find(([, codes]) => codes.includes(currency))?.[0] ?? 2;
 
 /** A sum with its currency, without decimals that are zero. */
 export function money(minor, currency) {

@@ -262,4 +262,21 @@ mod tests {
         assert_eq!(show(1005, kwd), "1.005 KWD");
         assert_eq!(show(7, jpy), "7 JPY");
     }
+
+    #[test]
+    fn pages_count_the_decimals_of_the_books() {
+        let page = include_str!("../../page/words.js");
+        let table = page.split_once("const DECIMALS = [\n").unwrap().1.split_once("];").unwrap().0;
+        let on_page = |code: &str| -> u32 {
+            let row = table.lines().find(|row| row.contains(code));
+            row.map_or(2, |row| row.split(['[', ',']).nth(1).unwrap().parse().unwrap())
+        };
+        for number in 0..26 * 26 * 26_u32 {
+            let letter = |place: u32| char::from_u32(u32::from('A') + number / place % 26).unwrap();
+            let code: String = [26 * 26, 26, 1].into_iter().map(letter).collect();
+            if let Ok(currency) = parse_currency(&code) {
+                assert_eq!(on_page(&code), decimals(currency), "{code}");
+            }
+        }
+    }
 }
