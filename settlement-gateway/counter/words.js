@@ -1,5 +1,6 @@
 // What people read: the texts of one file, sums as the wallet's page writes them, and times as the bank's clock shows them.
 
+import { onWall } from "/login/wall.js";
 import { LANGUAGES, fill, toNext } from "/page/languages.js";
 import { language, money, speak as speakPage, switchLanguage as switchPage } from "/page/words.js";
 
@@ -25,7 +26,7 @@ export const day = (seconds) => written(seconds * 1000, DAY);
 export const date = (seconds) => written(seconds * 1000, { dateStyle: "long" });
 
 /** Which day it is at the bank: `2026-12-21`. */
-export const today = () => new Intl.DateTimeFormat("en-CA", { timeZone: zone, dateStyle: "short" }).format(Date.now());
+export const today = () => onWall(Date.now() / 1000, zone).slice(0, 10);
 export const thisMonth = () => today().slice(0, 7);
 
 // What the bank has written as a day is that day everywhere.

@@ -1,5 +1,7 @@
 // Days and times, as the bank's own clock on the wall shows them, wherever the reader's browser is.
 
+import { onWall } from "/login/wall.js";
+
 const LOCALE = "en-IN";
 const DAY_S = 86_400;
 
@@ -14,7 +16,7 @@ const written = (seconds, parts) =>
 export const now = () => Date.now() / 1000;
 
 /** The day of a time: `2026-12-21`. */
-export const dateOf = (seconds) => new Intl.DateTimeFormat("en-CA", { timeZone: zone, dateStyle: "short" }).format(seconds * 1000);
+export const dateOf = (seconds) => onWall(seconds, zone).slice(0, 10);
 
 export const today = () => dateOf(now());
 
@@ -51,10 +53,7 @@ export const addDays = (date, days) => new Date(Date.parse(date) + days * DAY_S 
 export function begins(date) {
   const midnight = Date.parse(date) / 1000;
   // What the bank's clock shows at that moment says how far it is from midnight there.
-  const ahead = (at) => {
-    const shown = new Intl.DateTimeFormat("sv-SE", { timeZone: zone, dateStyle: "short", timeStyle: "medium" }).format(at * 1000);
-    return Date.parse(`${shown.replace(" ", "T")}Z`) / 1000 - at;
-  };
+  const ahead = (at) => Date.parse(`${onWall(at, zone)}Z`) / 1000 - at;
   // Once more, because the clocks may have been changed in between.
   return midnight - ahead(midnight - ahead(midnight));
 }

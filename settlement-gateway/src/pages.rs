@@ -55,4 +55,12 @@ mod tests {
             }
         }
     }
+
+    #[test]
+    fn no_page_takes_the_dates_of_a_language_for_those_of_iso_8601() {
+        for (name, bytes) in [&WALLET, &DESK, &COUNTER, &LOGIN].into_iter().flat_map(Page::files) {
+            let text = String::from_utf8_lossy(bytes);
+            assert!(!text.contains("\"en-CA\"") && !text.contains("\"sv-SE\""), "{name}");
+        }
+    }
 }
