@@ -74,12 +74,12 @@ fn push(file: &mut String, cells: [&str; COLUMNS]) {
     file.push_str("\r\n");
 }
 
-/// What others have written, as text. A spreadsheet runs what begins like a formula and drops digits of long numbers,
-/// unless an apostrophe comes first.
+/// What others have written, as text. A spreadsheet runs what begins like a formula, drops digits of long numbers and makes
+/// dates of notes, unless an apostrophe comes first.
 fn cell(text: &str) -> String {
     let line = one_line(text);
     let runs = line.starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠']);
-    if runs || loses_digits(&line) { format!("'{line}") } else { line }
+    if runs || loses_digits(&line) || becomes_a_value(&line) { format!("'{line}") } else { line }
 }
 
 /// Whether it looks like a number, but is none: `007`, an account's number, or `12e45`.
@@ -88,6 +88,24 @@ fn loses_digits(text: &str) -> bool {
     let is_number = |text: &str| !text.is_empty() && text.bytes().all(|it| it.is_ascii_digit());
     let is_plain = text.len() == 1 || text.len() <= 15 && !text.starts_with('0') && digits == text;
     is_number(digits) && is_number(power) && !is_plain
+}
+
+/// Whether a spreadsheet would show it otherwise than it was written: `5/6`, `Mar 5`, `12:30`, `50%`, `1.50` or `true`.
+fn becomes_a_value(text: &str) -> bool {
+    const MONTHS: &str =
+        "january february march april may june july august september october november december";
+    let text = text.to_ascii_lowercase();
+    let begins_with_digit = text.starts_with(|it: char| it.is_ascii_digit());
+    let is_of_value = |word: &str| match word {
+        "" | "am" | "pm" => true,
+        // A power of ten, the time behind a date, and the half of a day.
+        "e" | "t" | "z" | "a" | "p" => begins_with_digit,
+        _ => word.len() >= 3 && MONTHS.split(' ').any(|month| month.starts_with(word)),
+    };
+    let mut words = text.split(|it: char| it.is_ascii_digit() || " /-+.,:%()$€£¥₹".contains(it));
+    let digits = text.bytes().filter(u8::is_ascii_digit).count();
+    matches!(text.as_str(), "true" | "false")
+        || (digits > 0 && digits < text.len() && words.all(is_of_value))
 }
 
 #[cfg(test)]
@@ -114,6 +132,17 @@ mod tests {
             ("", ""),
         ] {
             assert_eq!(cell(text), shown, "{text:?}");
+        }
+    }
+
+    #[test]
+    fn a_note_becomes_no_date_and_no_number() {
+        for text in ["5/6", "Mar 5", "5-Sept", "12:30", "5 pm", "50%", "1.50", "(5)", "$5", "True"]
+        {
+            assert_eq!(cell(text), format!("'{text}"));
+        }
+        for text in ["May", "2 teas", "Room 5/6", "Maria 5", "A4", "चाय 2", "..."] {
+            assert_eq!(cell(text), text);
         }
     }
 
