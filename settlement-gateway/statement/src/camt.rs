@@ -88,10 +88,13 @@ pub(crate) fn write(statement: &Statement) -> Result<Vec<u8>, WriteError> {
         xml.leaf("MsgId", &reference(&message));
         xml.leaf("CreDtTm", &made_at);
     });
+    // A day that is not over has another statement later: programs tell them apart by their ids.
+    let is_over = made_at[..10] > *statement.to;
+    let until = if made_at.starts_with(&statement.to) { &made_at[11..19] } else { "23:59:59" };
+    // Whoever reads a closing balance expects the next statement to open with it.
+    let last = if is_over { "CLBD" } else { "ITBD" };
     for account in &statement.accounts {
         let money = Money::of(&account.currency)?;
-        // A day that is not over has another statement later: programs tell them apart by their ids.
-        let is_over = !made_at.starts_with(&statement.to);
         let time = if is_over { String::new() } else { digits(&made_at)[8..14].to_owned() };
         let period = format!("{}-{}{time}", digits(&statement.from), digits(&statement.to));
         let id = format!("{period}-{}-{}", money.code, one_line(&account.account));
@@ -101,9 +104,9 @@ pub(crate) fn write(statement: &Statement) -> Result<Vec<u8>, WriteError> {
             xml.leaf("CreDtTm", &made_at);
             xml.within("FrToDt", |xml| {
                 xml.leaf("FrDtTm", &format!("{}T00:00:00", statement.from));
-                xml.leaf("ToDtTm", &format!("{}T23:59:59", statement.to));
+                xml.leaf("ToDtTm", &format!("{}T{until}", statement.to));
             });
-            write_account(xml, statement, account, &money);
+            write_account(xml, statement, account, &money, last);
         });
     }
     xml.0 += "\n</BkToCstmrStmt></Document>\n";
@@ -115,7 +118,14 @@ fn reference(id: &str) -> String {
     id.chars().take(REFERENCE_MAX).collect()
 }
 
-fn write_account(xml: &mut Xml, statement: &Statement, account: &Account, money: &Money) {
+/// An account and its lines. `last` is the code of its last balance.
+fn write_account(
+    xml: &mut Xml,
+    statement: &Statement,
+    account: &Account,
+    money: &Money,
+    last: &str,
+) {
     let name = one_line(&account.name);
     xml.within("Acct", |xml| {
         let number = one_line(&account.account);
@@ -129,7 +139,7 @@ fn write_account(xml: &mut Xml, statement: &Statement, account: &Account, money:
     for day in account.days.iter().filter(|day| day.date != statement.to) {
         xml.balance("ITBD", money, day.balance_minor, &day.date);
     }
-    xml.balance("CLBD", money, account.closing_minor, &statement.to);
+    xml.balance(last, money, account.closing_minor, &statement.to);
     xml.within("TxsSummry", |xml| {
         xml.within("TtlNtries", |xml| xml.leaf("NbOfNtries", &account.lines.len().to_string()));
         for (tag, side_of) in [("TtlCdtNtries", "CRDT"), ("TtlDbtNtries", "DBIT")] {

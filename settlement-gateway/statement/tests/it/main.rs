@@ -141,6 +141,15 @@ fn tables_keep_the_words_by_which_lines_are_sorted() {
 }
 
 #[test]
+fn camt_closes_no_day_that_is_not_over() {
+    let whole = statement(vec![account("Asha", "INR", 1_000, Vec::new())]);
+    let early = Statement { made_at: "2026-12-31T09:00:00+05:30".to_owned(), ..whole };
+    let written = text(&early, Format::Camt053);
+    assert!(written.contains("<Cd>ITBD</Cd>") && !written.contains("CLBD"), "{written}");
+    assert!(written.contains("<ToDtTm>2026-12-31T09:00:00</ToDtTm>"), "{written}");
+}
+
+#[test]
 fn camt_says_it_in_the_words_of_iso_20022() {
     let lines = vec![line(Kind::Refund, "Chai & Co.", "tea", -1_005, -5)];
     let account = Account { days: vec![day(0, 1_005, -5)], ..account("Asha", "KWD", 1_000, lines) };
