@@ -39,7 +39,7 @@ function byDay(payments) {
 export function History({ own, list: all, go }) {
   const [wanted, setWanted] = useState("");
   const [most, setMost] = useState(ROWS);
-  const found = useMemo(() => (wanted.trim() ? all.filter((it) => findable(it).includes(wanted.trim().toLowerCase())) : all), [all, wanted]);
+  const found = useMemo(() => (wanted.trim() ? all.filter((it) => findable(it).includes(wanted.trim().toLowerCase().normalize())) : all), [all, wanted]);
   const last = useRef(null);
   useEffect(() => {
     const grow = ({ isIntersecting, boundingClientRect: { top } }) => isIntersecting && most < found.length && setMost(most + (top < innerHeight ? ROWS : MORE));

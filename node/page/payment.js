@@ -76,7 +76,7 @@ export function why({ verdict, outcome, reason }) {
 
 /** What people find a payment by. */
 export const findable = (payment) =>
-  `${called(payment)} ${payment.memo} ${money(payment.amount_minor, payment.currency)} ${payment.amount_minor / 10 ** decimals(payment.currency)}`.toLowerCase();
+  `${called(payment)} ${payment.memo} ${money(payment.amount_minor, payment.currency)} ${payment.amount_minor / 10 ** decimals(payment.currency)}`.toLowerCase().normalize();
 
 /**
  * Earned with these payments, without what was given back: paid by the bank already, on its way there, and disputed. With how many

@@ -74,7 +74,7 @@ export function People({ go }) {
   const [wanted, setWanted] = useState("");
   const [problem, setProblem] = useState("");
   const all = people();
-  const shown = all.filter((it) => it.name.toLowerCase().includes(wanted.trim().toLowerCase()));
+  const shown = all.filter((it) => it.name.toLowerCase().normalize().includes(wanted.trim().toLowerCase().normalize()));
   const pay = async ({ link }) => {
     try {
       go("Confirm", { uri: link, asked: await ask("/v1/requests/read", { uri: link }) });

@@ -74,8 +74,12 @@ impl Heard {
     }
 }
 
-fn lower(text: &str) -> String {
-    text.to_lowercase().replace('’', "'")
+/// A name as it is compared: in small letters, and the same whichever keyboard has typed it.
+pub(crate) fn lower(text: &str) -> String {
+    if text.is_ascii() {
+        return text.to_ascii_lowercase();
+    }
+    text.to_lowercase().replace('’', "'").nfc().collect()
 }
 
 /// A text in small letters without the marks that many leave out: accents, and the dot below letters of Hindi.
@@ -216,6 +220,14 @@ mod tests {
     fn a_name_has_what_was_typed_in_any_order_and_with_any_apostrophe() {
         for (sought, name) in [("ash", "Asha"), ("tea ravi's", "Ravi’s Tea"), ("", "Asha")] {
             assert!(Sought::new(sought).is_in(name), "{sought} {name}");
+        }
+    }
+
+    #[test]
+    fn a_letter_is_the_same_as_one_character_or_two() {
+        for (one, two) in [("Jos\u{e9}", "JOSE\u{301}"), ("\u{958}", "\u{915}\u{93c}")] {
+            assert_eq!(lower(one), lower(two));
+            assert!(Sought::new(one).is_in(two) && Sought::new(two).is_in(one), "{one}");
         }
     }
 

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::sync::Semaphore;
+use unicode_normalization::UnicodeNormalization;
 
 /// Passwords that are hashed at once, 19 MB each: half a second for ten people who come at eight o'clock.
 const HASHES_AT_ONCE: usize = 2;
@@ -78,6 +79,11 @@ impl Hasher {
     }
 }
 
+/// A password in one spelling: é and क़ are one character or two, by keyboard.
+fn composed(password: &str) -> String {
+    password.nfc().collect()
+}
+
 impl Passwords {
     /// Whether a password is the one with that hash. It takes as long where there is none.
     pub(crate) async fn verify(
@@ -88,10 +94,19 @@ impl Passwords {
         let hasher = self.hasher.clone();
         let verify = move || {
             let hash = hash.as_deref().and_then(|hash| PasswordHash::new(hash).ok());
-            match hash {
-                Some(hash) => Ok(hasher.verify(&password, &hash)),
-                None => hasher.hash(&password).map(|_| false),
+            // Earlier releases hashed it as it was typed.
+            let mut spellings = vec![composed(&password), password];
+            spellings.dedup();
+            for spelling in &spellings {
+                let is_right = match &hash {
+                    Some(hash) => hasher.verify(spelling, hash),
+                    None => hasher.hash(spelling).map(|_| false)?,
+                };
+                if is_right {
+                    return Ok(true);
+                }
             }
+            Ok(false)
         };
         self.hashing(verify).await
     }
@@ -110,7 +125,7 @@ impl Passwords {
             )));
         }
         let hasher = self.hasher.clone();
-        self.hashing(move || hasher.hash(&password)).await
+        self.hashing(move || hasher.hash(&composed(&password))).await
     }
 
     /// Does what takes a processor some time, for few at once.
@@ -177,6 +192,20 @@ mod tests {
             let secret = given["url"].as_str().unwrap().split_once("#set=").unwrap().1;
             self.ok("/v1/passwords", json!({ "secret": secret, "password": PASSWORD })).await;
         }
+    }
+
+    #[tokio::test]
+    async fn a_password_is_the_same_on_every_keyboard() {
+        let (one, two) = ("caf\u{e9} and more \u{958}", "cafe\u{301} and more \u{915}\u{93c}");
+        let passwords = Passwords::default();
+        let new = passwords.hash(one.to_owned()).await.unwrap();
+        assert!(passwords.verify(two.to_owned(), Some(new)).await.unwrap());
+        let old = passwords.hasher.hash(one).unwrap();
+        assert!(passwords.verify(one.to_owned(), Some(old)).await.unwrap());
+        let hashed = || passwords.hasher.0.load(Ordering::Relaxed);
+        let before = hashed();
+        assert!(!passwords.verify(one.to_owned(), None).await.unwrap());
+        assert_eq!(hashed() - before, 2, "a name that nobody has costs as much");
     }
 
     #[tokio::test]

@@ -3,6 +3,7 @@
 
 use super::Who::Anybody;
 use super::{Call, Command, Customer, payees};
+use crate::names::lower;
 use crate::problem::Problem;
 use crate::service::command::{change, read};
 use crate::service::{Service, accounts, parse};
@@ -56,7 +57,7 @@ async fn known(app: &Service, me: &Customer) -> Result<Vec<Known>, Problem> {
         held.into_iter().filter_map(known).collect::<Vec<_>>()
     });
     let mut known = known.await?;
-    known.sort_by_cached_key(|it| it.held.name.to_lowercase());
+    known.sort_by_cached_key(|it| lower(&it.held.name));
     Ok(known)
 }
 
@@ -66,8 +67,8 @@ pub(super) async fn called(
     me: &Customer,
     name: &str,
 ) -> Result<Option<CustomerId>, Problem> {
-    let wanted = pasted(name).to_lowercase();
-    let is_it = |it: &Known| it.held.name.to_lowercase() == wanted;
+    let wanted = lower(&pasted(name));
+    let is_it = |it: &Known| lower(&it.held.name) == wanted;
     let found = known(app, me).await?.into_iter().filter(is_it).map(|it| it.payee);
     let found: BTreeSet<CustomerId> = found.collect();
     if found.len() > 1 {
@@ -107,7 +108,7 @@ async fn keep(Call { app, by: me, .. }: Call, body: KeepContact) -> Result<Conta
         return Err(Problem::input(detail).because("same-account"));
     }
     let before = known(&app, &me).await?;
-    let same = |it: &&Known| it.held.name.to_lowercase() == name.to_lowercase();
+    let same = |it: &&Known| lower(&it.held.name) == lower(&name);
     if let Some(other) = before.iter().find(|it| same(it) && it.payee != payee) {
         let detail = format!("you call somebody else {}: take another name", other.held.name);
         return Err(Problem::conflict(detail).because("name-taken"));
