@@ -112,8 +112,42 @@ const PART_DIGITS: usize = 4;
 /// Phone numbers that are asked for one by one. More of them are read together.
 const ONE_BY_ONE: usize = 100;
 
-/// Digits that people dial within a country, without the zero before them.
+/// Digits that people dial within most countries, without the zero before them.
 const DIALLED: RangeInclusive<usize> = 7..=10;
+
+/// Some dial as many as these: Indonesia, Germany, China and Brazil, for example.
+const DIALLED_MAX: usize = 12;
+
+/// Calling codes under which a longer number than [`DIALLED`] is a slip: North America, Russia, India.
+const NEVER_LONGER: [u16; 3] = [1, 7, 91];
+
+/// Calling codes under which the zero is a part of the number: Italy, Côte d'Ivoire, Benin, Gabon, Congo, San Marino.
+const KEEP_ZERO: [&str; 6] = ["39", "225", "229", "241", "242", "378"];
+
+/// The calling code that the digits of a whole number begin with, and the rest. No code is the beginning of another.
+fn split_code(whole: &str) -> (&str, &str) {
+    let length = match whole.get(..2).and_then(|two| two.parse::<u8>().ok()) {
+        Some(10..=19 | 70..=79) => 1,
+        Some(
+            20
+            | 27
+            | 30..=34
+            | 36
+            | 39..=41
+            | 43..=49
+            | 51..=58
+            | 60..=66
+            | 81
+            | 82
+            | 84
+            | 86
+            | 90..=95
+            | 98,
+        ) => 2,
+        _ => 3,
+    };
+    whole.split_at_checked(length).unwrap_or((whole, ""))
+}
 
 /// A phone number with its country's, as in `+919876543210`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -128,21 +162,36 @@ impl Phone {
             None if number(text).starts_with('+') => &*digits,
             None => return None,
         };
-        (END_DIGITS..=15).contains(&whole.len()).then(|| Self(format!("+{whole}")))
+        let (code, rest) = split_code(whole);
+        // Many write both the country's code and the zero.
+        let rest = if KEEP_ZERO.contains(&code) { rest } else { rest.trim_start_matches('0') };
+        (END_DIGITS..=15)
+            .contains(&(code.len() + rest.len()))
+            .then(|| Self(format!("+{code}{rest}")))
     }
 
     /// Reads a number as people in the country with that calling code dial it.
     pub(crate) fn dialled(text: &str, country: u16) -> Option<Self> {
         let digits = digits(text);
-        let (dialled, country) = (digits.trim_start_matches('0'), country.to_string());
+        let (dialled, code) = (digits.trim_start_matches('0'), country.to_string());
         if let Some(phone) = Self::parse(text) {
             return Some(phone);
         }
-        // Some write the code without a sign before it.
-        let is_whole = dialled.starts_with(&country) && dialled.len() > *DIALLED.end();
-        let country = if is_whole { "" } else { &country };
-        let is_one = is_whole || DIALLED.contains(&dialled.len());
-        is_one.then(|| Self::parse(&format!("+{country}{dialled}"))).flatten()
+        // Some write the code without a sign before it. Behind a zero it is rather the beginning of a town's.
+        let has_zero = dialled.len() < digits.len();
+        let whole_min = *DIALLED.end() + if has_zero { code.len() } else { 1 };
+        if dialled.starts_with(&code) && dialled.len() >= whole_min {
+            return Self::parse(&format!("+{dialled}"));
+        }
+        let most = if NEVER_LONGER.contains(&country) { *DIALLED.end() } else { DIALLED_MAX };
+        let is_one = (*DIALLED.start()..=most).contains(&dialled.len());
+        is_one.then(|| Self::parse(&format!("+{code}{digits}"))).flatten()
+    }
+
+    /// Whether it is another one but for the zero behind the country's code, which earlier releases kept as it was typed.
+    fn is_like(&self, other: &Self) -> bool {
+        let [one, other] = [self, other].map(|it| split_code(it.0.trim_start_matches('+')));
+        one.0 == other.0 && one.1.trim_start_matches('0') == other.1.trim_start_matches('0')
     }
 
     pub(crate) fn as_str(&self) -> &str {
@@ -281,13 +330,16 @@ pub(crate) fn by_phone(register: &dyn Register, text: &str) -> Result<Option<Hol
     let digits = digits(text);
     let given = digits.trim_start_matches('0');
     let is_it = |holder: &Holder| match &whole {
-        Some(phone) => holder.phone == *phone,
+        Some(phone) => holder.phone.is_like(phone),
         None => holder.phone.as_str().ends_with(given),
     };
     let found = register.select(&(BY_PHONE, vec![end.into()]))?;
-    let mut found = found.into_iter().filter_map(read).filter(is_it);
-    let first = found.next();
-    Ok(first.filter(|_| found.next().is_none()))
+    let mut found: Vec<Holder> = found.into_iter().filter_map(read).filter(is_it).collect();
+    if found.len() > 1 && whole.is_some() {
+        // An earlier release has taken the number with its zero and without.
+        found.retain(|holder| holder.phone.as_str().trim_start_matches('+') == given);
+    }
+    Ok(found.pop().filter(|_| found.is_empty()))
 }
 
 /// The accounts of those whose phone number has these digits in it.
@@ -447,7 +499,22 @@ mod tests {
         }
         assert_eq!(read("91987 65432", 91).as_deref(), Some("+919198765432"));
         assert_eq!(read("0044 20 7946 0000", 91).as_deref(), Some("+442079460000"));
-        for text in ["", "12345", "98765 43210 98765", "ravi"] {
+        for (text, country, whole) in [
+            ("+91 098765 11111", 91, "+919876511111"),
+            ("091 98765 11111", 91, "+919876511111"),
+            ("0812 3456 7890", 62, "+6281234567890"),
+            ("+62 0813 3456 789", 62, "+628133456789"),
+            ("0151 23456789", 49, "+4915123456789"),
+            ("04921 1234567", 49, "+4949211234567"),
+            ("138 0013 8000", 86, "+8613800138000"),
+            ("+254 0712 345678", 91, "+254712345678"),
+            ("+220 301 2345", 91, "+2203012345"),
+            ("06 1234 5678", 39, "+390612345678"),
+            ("+225 07 1234 5678", 91, "+2250712345678"),
+        ] {
+            assert_eq!(read(text, country).as_deref(), Some(whole), "{text}");
+        }
+        for text in ["", "12345", "98765 432101", "98765 43210 98765", "ravi"] {
             assert_eq!(read(text, 91), None, "{text}");
         }
     }
@@ -483,6 +550,13 @@ mod tests {
         }
         for text in ["", "43210", "+929876543210", "98765 43211", "98765 4321O"] {
             assert_eq!(by_phone(&register, text).unwrap(), None, "{text}");
+        }
+        // As an earlier release has kept it.
+        let ravi =
+            Holder { phone: Phone("+9109876511111".to_owned()), ..holder(4, "+91 98765 11111") };
+        add(&register, &ravi).unwrap();
+        for text in ["+91 098765 11111", "+91 98765 11111"] {
+            assert_eq!(by_phone(&register, text).unwrap(), Some(ravi.clone()), "{text}");
         }
         // Where two are meant, nobody is.
         add(&register, &holder(3, "+44 98765 43210")).unwrap();
