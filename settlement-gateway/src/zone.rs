@@ -9,11 +9,13 @@ use jiff::{Timestamp, ToSpan};
 pub struct Zone {
     name: String,
     zone: TimeZone,
+    /// A day that begins at another moment than its midnight here: the days before it were counted in another zone.
+    seam: Option<(Date, u64)>,
 }
 
 impl Default for Zone {
     fn default() -> Self {
-        Self { name: "UTC".to_owned(), zone: TimeZone::UTC }
+        Self { name: "UTC".to_owned(), zone: TimeZone::UTC, seam: None }
     }
 }
 
@@ -21,12 +23,22 @@ impl Zone {
     /// The zone of that name.
     pub fn named(name: &str) -> Option<Self> {
         let zone = TimeZone::get(name).ok()?;
-        Some(Self { name: zone.iana_name().unwrap_or(name).to_owned(), zone })
+        Some(Self { name: zone.iana_name().unwrap_or(name).to_owned(), zone, seam: None })
     }
 
     /// Its name.
     pub fn name(&self) -> &str {
         &self.name
+    }
+
+    /// The same, in which a day begins at that moment: what is earlier is on an earlier day, and nothing that is later.
+    pub(crate) fn with_seam(&self, day: Date, begins: u64) -> Self {
+        Self { seam: Some((day, begins)), ..self.clone() }
+    }
+
+    /// The day behind its seam, if it has one.
+    pub(crate) fn behind_seam(&self) -> Option<Date> {
+        self.seam.map(|(day, _)| day)
     }
 
     fn zoned(&self, at: u64) -> jiff::Zoned {
@@ -36,7 +48,12 @@ impl Zone {
 
     /// The day that a moment (Unix seconds) is on.
     pub(crate) fn day(&self, at: u64) -> Date {
-        self.zoned(at).date()
+        let day = self.zoned(at).date();
+        match self.seam {
+            Some((first, begins)) if at >= begins => day.max(first),
+            Some((first, _)) => day.min(first.saturating_sub(1.day())),
+            None => day,
+        }
     }
 
     /// The hour of a moment, from 0 to 23.
@@ -62,7 +79,13 @@ impl Zone {
     /// The first second of a day.
     pub(crate) fn begins(&self, day: Date) -> u64 {
         let begins = day.to_zoned(self.zone.clone()).map(|day| day.timestamp().as_second());
-        begins.ok().and_then(|begins| u64::try_from(begins).ok()).unwrap_or(0)
+        let begins = begins.ok().and_then(|begins| u64::try_from(begins).ok()).unwrap_or(0);
+        match self.seam {
+            Some((first, seam)) if day == first => seam,
+            Some((first, seam)) if day > first => begins.max(seam),
+            Some((_, seam)) => begins.min(seam),
+            None => begins,
+        }
     }
 }
 

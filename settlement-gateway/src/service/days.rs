@@ -16,7 +16,7 @@ use hundi_journal::past::Topic;
 use hundi_ledger::id::{Hash, NetworkId};
 use jiff::ToSpan;
 use jiff::civil::Date;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use utoipa::IntoParams;
@@ -42,6 +42,8 @@ struct Read {
     from: Option<Date>,
     /// Number of the next event.
     next: u64,
+    /// By which they were put on days.
+    zone: Zone,
     /// What is told apart in them.
     recovered: Recovered,
     totals: Totals,
@@ -56,11 +58,14 @@ impl Read {
         from: Date,
         (events, recovered): (u64, &Recovered),
     ) -> Result<(), StoreError> {
-        if self.from.is_none_or(|begun| from < begun) || self.recovered != *recovered {
+        // Closed days have all that happened before, also what this zone has on a day that nobody has closed.
+        let from = zone.behind_seam().map_or(from, |first| from.max(first));
+        let is_same = self.recovered == *recovered && self.zone == *zone;
+        if self.from.is_none_or(|begun| from < begun) || !is_same {
             // Long books are read once: whoever asks for older days has all of it added up anew.
             let next = journal.first_since(zone.begins(from), events)?;
             let (from, recovered) = (Some(from), recovered.clone());
-            *self = Self { from, next, recovered, totals: Totals::default() };
+            *self = Self { from, next, zone: zone.clone(), recovered, totals: Totals::default() };
         }
         let Self { next, totals, recovered, .. } = self;
         journal.read(*next, &mut |event| {
@@ -71,8 +76,31 @@ impl Read {
     }
 }
 
+/// The figures of a closed day, as they are stored.
+#[derive(Serialize)]
+struct Stored {
+    #[serde(flatten)]
+    day: Day,
+    /// When the next day begins, Unix seconds. Earlier releases did not note it.
+    ends: u64,
+}
+
+/// The zone in which the day after the last closed one begins where that has ended, whichever zone was set then.
+fn after(last: &ClosedDay, zone: &Zone) -> Option<Zone> {
+    let stored: serde_json::Value = serde_json::from_str(&last.figures).ok()?;
+    Some(zone.with_seam(zone::next(last.day.parse().ok()?), stored.get("ends")?.as_u64()?))
+}
+
+/// The zone of open days, and the last day that is closed.
+async fn calendar(app: &Service) -> Result<(Zone, Option<Date>), Problem> {
+    let last = app.registered(|register| notes::last_closed_day(register)).await?;
+    let set = &app.desk.rules.zone;
+    let zone = last.as_ref().and_then(|last| after(last, set)).unwrap_or_else(|| set.clone());
+    Ok((zone, last.and_then(|last| last.day.parse().ok())))
+}
+
 /// Every day from one to another, as it is or as it was closed.
-async fn read(app: &Arc<Service>, from: Date, to: Date) -> Result<Vec<Day>, Problem> {
+async fn read(app: &Arc<Service>, zone: &Zone, from: Date, to: Date) -> Result<Vec<Day>, Problem> {
     let (first, last) = (from.to_string(), to.to_string());
     let closed = app.registered(move |register| notes::closed_days(register, &first, &last));
     let closed: BTreeMap<String, ClosedDay> =
@@ -80,12 +108,12 @@ async fn read(app: &Arc<Service>, from: Date, to: Date) -> Result<Vec<Day>, Prob
     let all: Vec<Date> = zone::days(from, to).collect();
     let open = all.iter().copied().find(|day| !closed.contains_key(&day.to_string()));
     let mut totals = match open {
-        Some(first) => follow(app, first).await?,
+        Some(first) => follow(app, zone, first).await?,
         None => Open::default(),
     };
     let day = |date: &Date| match closed.get(&date.to_string()) {
         Some(day) => told(day),
-        None => Some(totals.take(*date, &app.desk.rules.zone).0),
+        None => Some(totals.take(*date, zone).0),
     };
     Ok(all.iter().filter_map(day).collect())
 }
@@ -108,13 +136,13 @@ impl Open {
 }
 
 /// What every day since one adds up to.
-async fn follow(app: &Arc<Service>, from: Date) -> Result<Open, Problem> {
-    let shared = Arc::clone(app);
+async fn follow(app: &Arc<Service>, zone: &Zone, from: Date) -> Result<Open, Problem> {
+    let (shared, zone) = (Arc::clone(app), zone.clone());
     let (events, past) = app.bank.ask(|bank| (bank.events(), bank.past().clone())).await?;
     let recovered = Recovered::of(app).await?;
     let read = app.stored(move |journal| {
         let mut known = shared.desk.days.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let place = (&shared.network, &shared.desk.rules.zone);
+        let place = (&shared.network, &zone);
         known.follow(journal, place, from, (events, &recovered))?;
         let about =
             |entry: &Hash| past.about(&shared.network, &Topic::Entry(*entry), u64::MAX, usize::MAX);
@@ -152,7 +180,8 @@ async fn list(Call { app, .. }: Call, period: Period) -> Result<Days, Problem> {
 }
 
 async fn show_all(app: &Arc<Service>, Period { from, to }: Period) -> Result<Days, Problem> {
-    let today = app.desk.rules.zone.day(now());
+    let (zone, _) = calendar(app).await?;
+    let today = zone.day(now());
     let to = to.as_deref().map(parse_day).transpose()?.unwrap_or(today);
     let earliest = to.saturating_sub((DAYS_MAX - 1).days());
     let from = from.as_deref().map(parse_day).transpose()?.unwrap_or(earliest);
@@ -164,15 +193,16 @@ async fn show_all(app: &Arc<Service>, Period { from, to }: Period) -> Result<Day
             format!("{DAYS_MAX} days at once: ask for the days from {earliest} on, or for a part");
         return Err(Problem::input(detail));
     }
-    let mut days = read(app, from, to).await?;
+    let mut days = read(app, &zone, from, to).await?;
     days.iter_mut().for_each(|day| day.hours.clear());
-    let (time_zone, today) = (app.desk.rules.zone.name().to_owned(), today.to_string());
+    let (time_zone, today) = (zone.name().to_owned(), today.to_string());
     Ok(Days { time_zone, today, days })
 }
 
 async fn show(Call { app, at: date, .. }: Call) -> Result<Day, Problem> {
     let date = parse_day(&date)?;
-    let mut found = read(&app, date, date).await?;
+    let (zone, _) = calendar(&app).await?;
+    let mut found = read(&app, &zone, date, date).await?;
     let spoiled = || Problem::conflict(format!("the figures of {date} cannot be read"));
     found.pop().ok_or_else(spoiled)
 }
@@ -180,9 +210,7 @@ async fn show(Call { app, at: date, .. }: Call) -> Result<Day, Problem> {
 /// Closes a day, and every open one before it.
 async fn close(Call { app, by, at: date, .. }: Call) -> Result<Days, Problem> {
     let to = parse_day(&date)?;
-    let zone = app.desk.rules.zone.clone();
-    let last = app.registered(|register| notes::last_closed_day(register)).await?;
-    let last = last.and_then(|day| day.day.parse::<Date>().ok());
+    let (zone, last) = calendar(&app).await?;
     let first = app.stored(|journal| journal.decided_at(1)).await?;
     let from = match (last, first) {
         (Some(last), _) => zone::next(last),
@@ -197,11 +225,12 @@ async fn close(Call { app, by, at: date, .. }: Call) -> Result<Days, Problem> {
     }
     let (at, mut totals) = (now(), Open::default());
     if from <= to {
-        totals = follow(&app, from).await?;
+        totals = follow(&app, &zone, from).await?;
     }
     let closed = zone::days(from, to).map(|day| {
         let (figures, last) = totals.take(day, &zone);
-        let figures = serde_json::to_string(&figures)?;
+        let figures =
+            serde_json::to_string(&Stored { day: figures, ends: zone.begins(zone::next(day)) })?;
         Ok(ClosedDay {
             day: day.to_string(),
             closed: at,
@@ -217,4 +246,49 @@ async fn close(Call { app, by, at: date, .. }: Call) -> Result<Days, Problem> {
     let from = from.min(to).max(to.saturating_sub((DAYS_MAX - 1).days()));
     let period = Period { from: Some(from.to_string()), to: Some(to.to_string()) };
     show_all(&app, period).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::store::Unit;
+    use crate::store::embedded::Embedded;
+    use hundi_journal::account::{Account, CustomerId};
+    use hundi_journal::event::{Change, Event};
+    use hundi_journal::transaction::{Key, Transaction};
+    use hundi_ledger::money::{Amount, Currency};
+
+    fn paid_in(number: u8, at: u64, minor: u64) -> Event {
+        let (currency, amount) = (Currency::new("INR").unwrap(), Amount::new(minor).unwrap());
+        let (key, to) = (Key::Operation([number; 16]), Account::Customer(CustomerId([1; 16])));
+        let moved = Transaction::transfer(key, currency, Account::Nostro, to, amount).unwrap();
+        Event { number: number.into(), at, transactions: vec![moved], change: Change::Operated }
+    }
+
+    #[test]
+    fn what_was_closed_in_another_zone_counts_once_and_so_does_the_rest() {
+        let (dir, network) = (tempfile::tempdir().unwrap(), NetworkId([0; 32]));
+        let journal = Embedded::open(&dir.path().join("journal"), network).unwrap();
+        // 2026-12-20T20:00:00Z is the next day in India.
+        let evening = 1_797_796_800;
+        let events = vec![paid_in(1, evening, 100), paid_in(2, evening + 86_400, 10)];
+        journal.append(&Unit { events, ..Unit::default() }).unwrap();
+        let (utc, india) = (Zone::default(), Zone::named("Asia/Kolkata").unwrap());
+        for (before, set) in [(&utc, &india), (&india, &utc), (&utc, &utc)] {
+            let date = before.day(evening);
+            let day = DayTotals::default().told(date);
+            let stored = Stored { day: day.clone(), ends: before.begins(zone::next(date)) };
+            let (figures, who) = (serde_json::to_string(&stored).unwrap(), String::new());
+            let closed = ClosedDay { day: date.to_string(), closed: 0, who, last: 1, figures };
+            assert_eq!(told(&closed).unwrap().date, day.date);
+            let (zone, mut known) = (after(&closed, set).unwrap(), Read::default());
+            known
+                .follow(&journal, (&network, &zone), utc.day(0), (2, &Recovered::default()))
+                .unwrap();
+            let open = known.totals.days.iter();
+            let open =
+                open.map(|(it, sums)| (*it > date, sums.told(*it).currencies["INR"].in_minor));
+            assert_eq!(open.collect::<Vec<_>>(), [(true, 10)], "{} {}", before.name(), set.name());
+        }
+    }
 }
