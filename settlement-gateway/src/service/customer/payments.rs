@@ -178,7 +178,7 @@ pub(super) async fn check_open(app: &Service, account: CustomerId) -> Result<(),
 }
 
 /// Whether somebody has that account, or had it.
-fn is_own(me: &Customer, account: &str) -> bool {
+pub(super) fn is_own(me: &Customer, account: &str) -> bool {
     me.accounts.iter().chain(&me.closed).any(|(own, _)| own.to_string() == account)
 }
 

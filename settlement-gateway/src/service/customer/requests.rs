@@ -2,7 +2,7 @@
 
 use super::Who::Anybody;
 use super::key::Kind;
-use super::payments::{check_open, entries, is_shop};
+use super::payments::{check_open, entries, is_own, is_shop};
 use super::{Call, Command, Customer, open_account, payees, shares};
 use crate::clock::now;
 use crate::problem::{Body, Problem, Said};
@@ -157,7 +157,7 @@ pub(crate) async fn waiting(app: &Service, account: CustomerId) -> Result<Reques
 }
 
 async fn render(app: &Service, me: &Customer, request: Held) -> Result<Request, Problem> {
-    let incoming = me.has(&request.payer);
+    let incoming = is_own(me, &request.payer.to_string());
     as_seen(app, request, incoming).await
 }
 
@@ -198,8 +198,8 @@ async fn own(
 ) -> Result<(Held, Answered), Problem> {
     let number = parse::<CustomerId>(id, "request")?.0;
     let found = app.registered(move |register| counter::request(register, &number)).await?;
-    let is_own = |held: &Held| me.accounts.iter().any(|(own, _)| *own == side(held));
-    let found = found.filter(is_own);
+    // Also with an account that was closed since: whoever got no answer asks again.
+    let found = found.filter(|held| is_own(me, &side(held).to_string()));
     let missing = || Problem::not_found("there is no such request").because("no-request");
     let found = found.ok_or_else(missing)?;
     let state = render(app, me, found.clone()).await?.state;
@@ -249,6 +249,7 @@ async fn pay(
         Answered::Paid => {}
         _ => return Err(over(state)),
     }
+    me.account(Some(&request.payer.to_string()))?;
     let paid = Transfer {
         reference: request.id,
         from: request.payer,

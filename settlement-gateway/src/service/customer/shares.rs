@@ -2,7 +2,7 @@
 //! requests can pay it; the bank holds the shares until all are there ([`crate::service::holds`]).
 
 use super::Who::Anybody;
-use super::payments::{check_open, entries, is_shop};
+use super::payments::{check_open, entries, is_own, is_shop};
 use super::requests::{expires, over};
 use super::{Call, Command, Customer, payees};
 use crate::clock::now;
@@ -213,8 +213,9 @@ async fn own(
 ) -> Result<(Hold, Share), Problem> {
     let hold = app.registered(move |register| holds::of(register, &pot)).await?;
     let found = hold.and_then(|hold| {
-        let share = hold.moving().nth(number).filter(|it| me.has(&CustomerId(it.account)))?.clone();
-        Some((hold, share))
+        let share = hold.moving().nth(number)?.clone();
+        // Also with an account that was closed since: whoever got no answer asks again.
+        is_own(me, &CustomerId(share.account).to_string()).then_some((hold, share))
     });
     found.ok_or_else(|| Problem::not_found("there is no such request").because("no-request"))
 }
@@ -232,6 +233,7 @@ pub(super) async fn accept(
         if found.standing != Standing::Open {
             return Err(over(found.state()));
         }
+        me.account(Some(&CustomerId(share.account).to_string()))?;
         check_open(app, CustomerId(hold.to)).await?;
         app.bank.handle(vec![Input::OpenCustomer { customer: pot.account() }]).await?;
         let paid = Transfer {

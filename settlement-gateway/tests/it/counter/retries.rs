@@ -78,6 +78,23 @@ async fn what_was_done_is_answered_as_it_was_whatever_has_changed() {
         bank.ok(&format!("/v1/holders/{own}/tier"), &json!({ "tier": 0 }));
         assert_eq!(asha.ok(&path, &json!({})), paid);
 
+        // The same from an account that is closed then. It pays nothing more.
+        let jar = bank.ok("/v1/accounts", &json!({ "name": "Jar", "currency": "INR" }));
+        let jar = jar["account"].as_str().unwrap();
+        let hold =
+            json!({ "account": jar, "phone": "98765 40001", "tier": 1, "same_person": true });
+        bank.ok("/v1/holders", &hold);
+        bank.ok(&format!("/v1/accounts/{jar}/fund"), &json!({ "amount_minor": 500 }));
+        let [first, second] = ["first", "second"].map(|key| {
+            let ask = json!({ "from": jar, "amount_minor": 500 });
+            let (_, request) = ravi.move_by(key, "/v1/requests", &ask);
+            format!("/v1/requests/{}/accept", request["id"].as_str().unwrap())
+        });
+        let paid = asha.ok(&first, &json!({}));
+        close(jar);
+        assert_eq!(asha.ok(&first, &json!({})), paid);
+        assert_eq!(asha.post(&second, &json!({})).0, 404);
+
         // A core banking system does the same by a reference.
         let reference = |digits: &str| digits.repeat(16);
         let opening = json!({ "name": "Nila", "currency": "INR", "reference": reference("a1") });
