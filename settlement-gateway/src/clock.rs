@@ -4,11 +4,19 @@
 //! `settlement-gateway/journal/src/state/time.rs`.
 
 use crate::limits::{CLOCK_AHEAD_SECONDS_MAX, CLOCK_APART_SECONDS_MAX, CLOCK_DOUBT_SECONDS};
+use hundi_journal::bank::Bank;
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
 /// What the machine's clock says, Unix seconds.
 pub(crate) fn now() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs()
+}
+
+/// Whether a bank's clock may be wrong, or was: events are dated otherwise, or its network begins later than `now`. Phones go
+/// by the later time then.
+pub(crate) fn is_doubted(bank: &Bank, now: u64) -> bool {
+    let begins = u64::from(bank.network().definition().start);
+    bank.doubts_clock() || now.saturating_add(CLOCK_APART_SECONDS_MAX) < begins
 }
 
 /// See the module.
@@ -63,6 +71,8 @@ impl Clock {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::store::conformance::people::{BANK, network};
+    use hundi_journal::bank::Profile;
 
     const DAY: u64 = 86_400;
 
@@ -91,5 +101,13 @@ mod tests {
         let later = CLOCK_DOUBT_SECONDS;
         assert_eq!(clock.date_after(later, 10 * DAY + later, DAY + 5), None);
         assert_eq!(clock.date_after(later + 5, 10 * DAY + later + 5, DAY + 5), None, "once");
+    }
+
+    #[test]
+    fn a_bank_that_was_made_on_a_clock_ahead_says_so_until_that_time_has_come() {
+        let bank = Bank::new(network(), BANK, Profile::default()).unwrap();
+        let made = u64::from(bank.network().definition().start);
+        assert!(is_doubted(&bank, made - 600));
+        assert!(!is_doubted(&bank, made - 1) && !is_doubted(&bank, made + DAY));
     }
 }

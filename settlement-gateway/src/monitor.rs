@@ -2,6 +2,7 @@
 //! it has decided, the application which phase it is in; whoever asks reads it off here and
 //! never has to wait for the bank.
 
+use crate::clock;
 use crate::limits::COMMIT_STUCK;
 use crate::metrics::{Metrics, Readings};
 use crate::renewal::Lookout;
@@ -88,7 +89,7 @@ struct Seen {
 impl Seen {
     fn look_at(&mut self, bank: &Bank) {
         self.stopped = bank.fault().is_some();
-        self.clock_doubted = bank.doubts_clock();
+        self.clock_doubted = clock::is_doubted(bank, clock::now());
         self.events = bank.events();
         self.epoch = bank.epoch();
     }

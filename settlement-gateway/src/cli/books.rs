@@ -243,7 +243,11 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
     );
     let mut add = |label, text: &str| shown += &paragraph(label, text);
     if status.clock_doubted {
-        add("clock     ", "far from the last event: set this machine's clock if it is wrong");
+        add(
+            "clock     ",
+            "far from the last event, or earlier than the network was made: set this machine's clock if it is wrong. \
+             If it was ahead before, this ends when that time has come",
+        );
     }
     if let Some(why) = &status.operations_unwritten {
         add("UNWRITTEN ", &format!("operations do not get into their file: {why}"));

@@ -2,7 +2,7 @@
 
 use super::books;
 use super::command::{Call, Command, change, read};
-use crate::clock::now;
+use crate::clock::{is_doubted, now};
 use crate::monitor::Glance;
 use crate::problem::Problem;
 use crate::wire::staff::Role::Admin;
@@ -31,7 +31,9 @@ async fn status(Call { app, .. }: Call) -> Result<Status, Problem> {
     let listen = app.daemon.listening().await?;
     let (status, frozen) = app.daemon.ask(|engine, _| (engine.status(), frozen(engine))).await?;
     // Also so that the answer is about everything that was decided before.
-    let asked = app.bank.ask(|bank| (bank.checkpoint_due(), fault(bank), bank.doubts_clock()));
+    let time = now();
+    let asked =
+        app.bank.ask(move |bank| (bank.checkpoint_due(), fault(bank), is_doubted(bank, time)));
     let (due, fault, clock_doubted) = asked.await?;
     let Glance { epoch, events, stopped, counts, .. } = app.monitor.glance();
     let refused = app.monitor.refused().into_iter();
@@ -55,7 +57,7 @@ async fn status(Call { app, .. }: Call) -> Result<Status, Problem> {
         newer: books::newer(&app).await?,
         operations_unwritten: app.monitor.unwritten(),
         writes_refused: refused.map(|(store, why)| (store.to_owned(), why)).collect(),
-        time: now(),
+        time,
         clock_doubted,
         epoch,
         events,

@@ -54,7 +54,7 @@ pub struct Status {
     pub writes_refused: BTreeMap<String, String>,
     /// The time by the bank's clock.
     pub time: u64,
-    /// Whether that is far from the last event.
+    /// Whether that is far from the last event, or earlier than the network was made.
     pub clock_doubted: bool,
     /// The bank's epoch.
     pub epoch: u32,
