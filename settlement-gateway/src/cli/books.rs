@@ -221,6 +221,9 @@ pub(super) fn submit(client: &Client, file: &Path) -> Result<Report, Failure> {
     Ok(report)
 }
 
+/// Bank time is shown if it differs from the clock by more seconds.
+const APART_SECONDS_MAX: u64 = 60;
+
 pub(super) fn status(client: &Client) -> Result<Report, Failure> {
     let status: Status = client.get("/v1/status")?;
     let listen: Vec<String> = status.listen.iter().map(SocketAddr::to_string).collect();
@@ -247,6 +250,15 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
             "clock     ",
             "far from the last event, or earlier than the network was made: set this machine's clock if it is wrong. \
              If it was ahead before, this ends when that time has come",
+        );
+    }
+    if status.bank_time != 0 && status.bank_time.abs_diff(status.time) > APART_SECONDS_MAX {
+        let time = show_moment(status.bank_time);
+        add(
+            "time      ",
+            &format!(
+                "claims end by bank time, which is {time}: it follows a stop or a jump of the clock slowly"
+            ),
         );
     }
     if let Some(why) = &status.operations_unwritten {

@@ -3,6 +3,9 @@
 use super::command::{Call, Command, change, find, read};
 use super::entries::party_name;
 use super::{Service, parse, parse_author};
+use crate::bank::handle::AskBankError;
+use crate::clock::now;
+use crate::limits::CLOCK_APART_SECONDS_MAX;
 use crate::problem::Problem;
 use crate::register::Register;
 use crate::store::StoreError;
@@ -10,8 +13,9 @@ use crate::wire::cases::{Case, CaseInFull, Cases, CloseCase, Evidence, Payee, Te
 use crate::wire::staff::Role::Reviewer;
 use crate::words;
 use data_encoding::HEXLOWER;
-use hundi_journal::bank::Bank;
+use hundi_journal::bank::{Bank, HandleError};
 use hundi_journal::input::Input;
+use hundi_journal::loss::CloseCaseError;
 use hundi_journal::state::{Case as Held, EntryState, Standing};
 use hundi_ledger::id::{AuthorId, Hash, Serial};
 use hundi_ledger::record::entry::{Class, SignedHeader};
@@ -85,8 +89,30 @@ async fn close(Call { app, at: id, .. }: Call, body: CloseCase) -> Result<CaseIn
     let author = parse_author(&app, &id)?;
     let denied = body.denied.iter().map(|entry| parse::<Hash>(entry, "entry"));
     let denied = denied.collect::<Result<Vec<_>, _>>()?;
-    app.bank.handle(vec![Input::CloseCase { author: author.key, denied }]).await?;
+    let closed = app.bank.handle(vec![Input::CloseCase { author: author.key, denied }]).await;
+    if let Err(AskBankError::Refused(HandleError::CloseCase(CloseCaseError::TooEarly(until)))) =
+        closed
+    {
+        let clock = now();
+        let bank_time = app.bank.ask(move |bank| bank.bank_time(clock)).await?;
+        return Err(Problem::conflict(too_early(until, bank_time, clock)));
+    }
+    closed?;
     show_case(&app, author).await
+}
+
+/// Why a review cannot be closed yet, for somebody whose clock may be past that moment. All are Unix seconds.
+fn too_early(until: u64, bank_time: u64, clock: u64) -> String {
+    let next = if bank_time >= until {
+        "the bank is about to end the claims: try again in a minute"
+    } else if clock.saturating_sub(bank_time) > CLOCK_APART_SECONDS_MAX {
+        "it lags because the gateway was stopped or its clock jumped, and catches up slowly so that no payee loses a claim. \
+         Leave the gateway running, and close it after that"
+    } else {
+        "close it after that"
+    };
+    let (until, bank_time) = (words::show_moment(until), words::show_moment(bank_time));
+    format!("payees may still claim until {until} by bank time, which is {bank_time} now: {next}")
 }
 
 fn summary(bank: &Bank, author: &AuthorId, case: &Held) -> Case {
@@ -191,5 +217,19 @@ fn payee(bank: &Bank, id: &Hash, entry: &EntryState) -> Payee {
         provisional,
         provisional_to: to,
         outcome: entry.standing.outcome().map(|it| words::outcome(it).to_owned()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn who_closes_too_early_reads_what_bank_time_is_and_why_it_lags() {
+        let day = 86_400;
+        let lags = too_early(2 * day, day, 3 * day);
+        assert!(lags.contains("which is 1970-01-02T00:00:00Z now: it lags because"), "{lags}");
+        assert!(too_early(2 * day, day, day).ends_with("now: close it after that"));
+        assert!(too_early(day, day, day).ends_with("try again in a minute"));
     }
 }

@@ -32,9 +32,10 @@ async fn status(Call { app, .. }: Call) -> Result<Status, Problem> {
     let (status, frozen) = app.daemon.ask(|engine, _| (engine.status(), frozen(engine))).await?;
     // Also so that the answer is about everything that was decided before.
     let time = now();
-    let asked =
-        app.bank.ask(move |bank| (bank.checkpoint_due(), fault(bank), is_doubted(bank, time)));
-    let (due, fault, clock_doubted) = asked.await?;
+    let asked = app.bank.ask(move |bank| {
+        (bank.checkpoint_due(), fault(bank), is_doubted(bank, time), bank.bank_time(time))
+    });
+    let (due, fault, clock_doubted, bank_time) = asked.await?;
     let Glance { epoch, events, stopped, counts, .. } = app.monitor.glance();
     let refused = app.monitor.refused().into_iter();
     Ok(Status {
@@ -59,6 +60,7 @@ async fn status(Call { app, .. }: Call) -> Result<Status, Problem> {
         writes_refused: refused.map(|(store, why)| (store.to_owned(), why)).collect(),
         time,
         clock_doubted,
+        bank_time,
         epoch,
         events,
         checkpoint_due: due,

@@ -56,6 +56,10 @@ pub struct Status {
     pub time: u64,
     /// Whether that is far from the last event, or earlier than the network was made.
     pub clock_doubted: bool,
+    /// Bank time, by which claims end and reviews can be closed. After a stop, or a jump of the clock, it catches up slowly.
+    /// Earlier releases do not say: 0.
+    #[serde(default)]
+    pub bank_time: u64,
     /// The bank's epoch.
     pub epoch: u32,
     /// Events in its journal.
