@@ -62,7 +62,8 @@ pub(super) fn audit(home: &Home, args: Sources) -> Result<Report, Failure> {
     let (settings, _) = args.gather(home, Vec::new())?;
     let audit = patiently(|| ask_or_look(home, &settings.store()))?;
     let mut shown = format!(
-        "events       {}\ntransactions {}\nentries      {}\nsettled      {}\njournal hash {}\n",
+        "events       {}\ntransactions {}\nentries      {}\nsettled      {} payments and refunds: the entries that moved money\n\
+         journal hash {}\n",
         audit.events, audit.transactions, audit.entries, audit.settled, audit.head,
     );
     for finding in &audit.findings {
@@ -229,7 +230,8 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
     let listen: Vec<String> = status.listen.iter().map(SocketAddr::to_string).collect();
     let mut shown = format!(
         "bank      {}\nnetwork   {}\nepoch     {}\ndigest    {}\nlistening {}\nlinks     {}\nauthors   {}\n\
-         accepted  {}\nsettled   {}\nrejected  {}\ncontested {}\nproofs    {}\nfrozen    {}\n",
+         accepted  {}\nsettled   {} entries: payments, refunds, and those that ask for a limit or end one\n\
+         rejected  {}\ncontested {}\nproofs    {}\nfrozen    {}\n",
         status.bank,
         status.network,
         status.epoch,

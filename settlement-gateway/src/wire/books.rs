@@ -49,7 +49,7 @@ pub struct Audit {
     pub transactions: u64,
     /// Entries of devices in them.
     pub entries: u64,
-    /// Entries that were settled.
+    /// Entries that were settled and moved money: payments and refunds.
     pub settled: u64,
     /// Entries whose contents were erased.
     pub erased: u64,

@@ -68,7 +68,7 @@ pub struct Status {
     pub checkpoint_due: Option<u64>,
     /// Entries that this run has accepted.
     pub accepted: u64,
-    /// Of those: settled.
+    /// Of those: settled, also those that move no money, as requests for a limit. An audit counts the others only.
     pub settled: u64,
     /// Entries that it has rejected.
     pub rejected: u64,
