@@ -32,6 +32,21 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations: {summary: "{{ $labels.instance }}: the disk with the store {{ $labels.store }} is nearly full"}
+      - alert: HundiMachineBusy
+        expr: sum by (instance) (rate(hundi_gateway_processor_seconds_total{mode="busy"}[5m])) / sum by (instance) (rate(hundi_gateway_processor_seconds_total[5m])) > 0.9
+        for: 15m
+        labels: {severity: ticket}
+        annotations: {summary: "{{ $labels.instance }}: the processors have had no rest for a quarter of an hour"}
+      - alert: HundiMemoryLow
+        expr: hundi_gateway_memory_bytes{kind="available"} / ignoring (kind) hundi_gateway_memory_bytes{kind="total"} < 0.1
+        for: 5m
+        labels: {severity: ticket}
+        annotations: {summary: "{{ $labels.instance }}: less than a tenth of the memory is left"}
+      - alert: HundiCustomersFail
+        expr: sum by (instance) (rate(hundi_gateway_people_request_seconds_count{status=~"5.."}[5m])) / sum by (instance) (rate(hundi_gateway_people_request_seconds_count[5m])) > 0.05
+        for: 10m
+        labels: {severity: page}
+        annotations: {summary: "{{ $labels.instance }}: more than one request of customers in twenty fails"}
       - alert: HundiClockDoubted
         # For a minute: of several gateways, one may be a second behind the last event of another.
         expr: hundi_gateway_clock_doubted == 1

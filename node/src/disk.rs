@@ -10,3 +10,9 @@ pub fn free_bytes(path: &Path) -> Option<u64> {
     let is_read_only = disk.f_flag.contains(StatVfsMountFlags::RDONLY);
     Some(if is_read_only { 0 } else { disk.f_bavail.saturating_mul(disk.f_frsize) })
 }
+
+/// Bytes that the disk with this file or directory has in all. Nothing where the system does not say.
+pub fn size_bytes(path: &Path) -> Option<u64> {
+    let disk = statvfs(path).ok().filter(|disk| disk.f_blocks > 0)?;
+    Some(disk.f_blocks.saturating_mul(disk.f_frsize))
+}

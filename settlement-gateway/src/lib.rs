@@ -16,6 +16,7 @@ mod door;
 mod gate;
 pub mod keys;
 mod limits;
+mod machine;
 mod mesh;
 mod metrics;
 mod monitor;

@@ -5,6 +5,7 @@
 //! queues) or currencies, and money appears only as sums over all guarantees. Sums over accounts are
 //! left out on purpose: from one scrape to the next they would tell single payments.
 
+use crate::machine::Machine;
 use crate::words;
 use crate::writes::STORES;
 use prometheus_client::encoding::text;
@@ -14,6 +15,7 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Metric, Registry};
 use std::fmt;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 /// What every name begins with.
@@ -32,10 +34,23 @@ const UNWRITTEN: Name =
     Name("operations_unwritten", "1 if the operations file on a second disk cannot be written");
 const REFUSED: Name = Name("writes_refused", "1 if a store takes no writes");
 const FREE: Name = Name("disk_free_bytes", "What is free on the disk with a store");
+const SIZE: Name = Name("disk_size_bytes", "What the disk with a store has in all");
+const PROCESSOR: Name = Name(
+    "processor_seconds",
+    "Time of all of the machine's processors: `busy`, `idle`, or `waiting` for a disk",
+);
+const MEMORY: Name = Name(
+    "memory_bytes",
+    "The machine's memory: `total`, `available`, and what the `gateway` holds",
+);
 const CLOCK: Name = Name("clock_doubted", "1 if the clock is far from the last event");
 const ITEMS: Name =
     Name("items", "Items answered after they were durable, from the mesh and over HTTP");
 const REQUESTS: Name = Name("http_request_seconds", "Requests to the API and their time");
+const PEOPLE: Name = Name(
+    "people_request_seconds",
+    "Requests of customers and their phones to the address for people, and their time",
+);
 const MESH: Name = Name(
     "mesh_submission_seconds",
     "Submissions of items from the mesh and their time until they were durable",
@@ -64,6 +79,7 @@ pub(crate) struct Metrics {
     registry: Registry,
     items: Family<Two<&'static str>, Counter>,
     requests: Family<Two<String>, Histogram>,
+    people: Family<Two<String>, Histogram>,
     mesh: Histogram,
     commits: Histogram,
     ready: Gauge,
@@ -71,6 +87,9 @@ pub(crate) struct Metrics {
     unwritten: Gauge,
     refused: Family<One<&'static str>, Gauge>,
     free: Family<One<&'static str>, Gauge>,
+    size: Family<One<&'static str>, Gauge>,
+    processor: Family<One<&'static str>, Counter>,
+    memory: Family<One<&'static str>, Gauge>,
     clock: Gauge,
     depth: Family<One<&'static str>, Gauge>,
     capacity: Family<One<&'static str>, Gauge>,
@@ -97,6 +116,9 @@ pub(crate) struct Readings {
     pub(crate) refused: Vec<&'static str>,
     /// Free bytes by store.
     pub(crate) free: Vec<(&'static str, u64)>,
+    /// Bytes of the whole disk by store.
+    pub(crate) sizes: Vec<(&'static str, u64)>,
+    pub(crate) machine: Machine,
     pub(crate) clock_doubted: bool,
     pub(crate) events: u64,
     pub(crate) reviews: u64,
@@ -119,9 +141,13 @@ impl Metrics {
             unwritten: register(&mut registry, &UNWRITTEN, Gauge::default()),
             refused: register(&mut registry, &REFUSED, Family::default()),
             free: register(&mut registry, &FREE, Family::default()),
+            size: register(&mut registry, &SIZE, Family::default()),
+            processor: register(&mut registry, &PROCESSOR, Family::default()),
+            memory: register(&mut registry, &MEMORY, Family::default()),
             clock: register(&mut registry, &CLOCK, Gauge::default()),
             items: register(&mut registry, &ITEMS, Family::default()),
             requests: register(&mut registry, &REQUESTS, Family::new_with_constructor(histogram)),
+            people: register(&mut registry, &PEOPLE, Family::new_with_constructor(histogram)),
             mesh: register(&mut registry, &MESH, histogram()),
             commits: register(&mut registry, &COMMITS, histogram()),
             depth: register(&mut registry, &DEPTH, Family::default()),
@@ -152,6 +178,12 @@ impl Metrics {
         self.requests.get_or_create(&labels).observe(took.as_secs_f64());
     }
 
+    /// The same at the address for people.
+    pub(crate) fn people_requested(&self, route: &str, status: u16, took: Duration) {
+        let labels = [("route", route.to_owned()), ("status", status.to_string())];
+        self.people.get_or_create(&labels).observe(took.as_secs_f64());
+    }
+
     /// A submission from the mesh was answered.
     pub(crate) fn submitted(&self, took: Duration) {
         self.mesh.observe(took.as_secs_f64());
@@ -174,6 +206,19 @@ impl Metrics {
         }
         for (store, free) in &readings.free {
             self.free.get_or_create(&[("store", *store)]).set(clamped(*free));
+        }
+        for (store, size) in &readings.sizes {
+            self.size.get_or_create(&[("store", *store)]).set(clamped(*size));
+        }
+        for (mode, seconds) in &readings.machine.processor {
+            // The system counts. Of two scrapes at once, the slower one sets nothing back.
+            self.processor
+                .get_or_create(&[("mode", *mode)])
+                .inner()
+                .fetch_max(*seconds, Ordering::Relaxed);
+        }
+        for (kind, bytes) in &readings.machine.memory {
+            self.memory.get_or_create(&[("kind", *kind)]).set(clamped(*bytes));
         }
         self.events.set(clamped(readings.events));
         self.reviews.set(clamped(readings.reviews));
@@ -221,12 +266,15 @@ mod tests {
         let metrics = Metrics::new();
         metrics.answered("accepted", "settled");
         metrics.requested("/v1/entries", 200, Duration::ZERO);
+        metrics.people_requested("/v1/payments", 200, Duration::ZERO);
         let readings = Readings {
             ready: true,
             stopped: false,
             unwritten: false,
             refused: Vec::new(),
             free: vec![("journal", 0)],
+            sizes: vec![("journal", 1)],
+            machine: Machine { processor: vec![("busy", 1)], memory: vec![("total", 1)] },
             clock_doubted: false,
             events: 0,
             reviews: 0,
@@ -259,6 +307,6 @@ mod tests {
         let documented = text.lines().filter(|line| line.starts_with(&format!("| `{PREFIX}_")));
         let rows = rows();
         assert_eq!(documented.collect::<Vec<_>>(), rows, "\n{}", rows.join("\n"));
-        assert_eq!(rows.len(), 18);
+        assert_eq!(rows.len(), 22);
     }
 }

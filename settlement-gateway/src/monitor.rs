@@ -4,6 +4,7 @@
 
 use crate::clock;
 use crate::limits::COMMIT_STUCK;
+use crate::machine::Machine;
 use crate::metrics::{Metrics, Readings};
 use crate::renewal::Lookout;
 use crate::words;
@@ -295,6 +296,8 @@ impl Monitor {
             unwritten,
             refused: self.refused().into_keys().collect(),
             free: self.writes.free().map(|(place, free)| (place.store, free)).collect(),
+            sizes: self.writes.sizes(),
+            machine: Machine::read(),
             clock_doubted,
             events,
             reviews,

@@ -16,7 +16,7 @@ use crate::passkeys::Passkeys;
 use crate::problem::Problem;
 use crate::service::Service;
 use axum::extract::ws::WebSocketUpgrade;
-use axum::extract::{DefaultBodyLimit, Request, State};
+use axum::extract::{DefaultBodyLimit, MatchedPath, Request, State};
 use axum::http::{HeaderName, HeaderValue, StatusCode, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
@@ -29,7 +29,7 @@ use hundi_node::api::guard;
 use hundi_node::engine::board::MESSAGE_BYTES_MAX;
 use hundi_node::near::Door;
 use std::sync::Arc;
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Instant, SystemTime, UNIX_EPOCH};
 use tokio::sync::Semaphore;
 
 /// Bytes of what somebody may post: the longest is a new passkey, with the long names that some devices give them.
@@ -100,7 +100,18 @@ pub(crate) fn router(people: Arc<People>) -> Router {
         .layer(middleware::from_fn_with_state(Arc::clone(&people), let_in))
         .layer(middleware::from_fn(protect))
         .layer(middleware::from_fn(guard::read_whole))
+        .layer(middleware::from_fn_with_state(Arc::clone(&people.app.monitor), count))
         .with_state(people)
+}
+
+/// Counts every answer, and its time.
+async fn count(State(monitor): State<Arc<Monitor>>, request: Request, next: Next) -> Response {
+    let (since, route) = (Instant::now(), request.extensions().get::<MatchedPath>().cloned());
+    let response = next.run(request).await;
+    // The pattern, never the path: what is asked for may be about somebody.
+    let route = route.as_ref().map_or("none", MatchedPath::as_str);
+    monitor.metrics.people_requested(route, response.status().as_u16(), since.elapsed());
+    response
 }
 
 /// Lets nobody in once the gateway stops.

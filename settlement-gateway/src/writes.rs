@@ -69,6 +69,12 @@ impl Writes {
         places.filter_map(|place| Some((place, disk::free_bytes(&place.path)?)))
     }
 
+    /// Stores and the bytes that their disks have in all, as far as the system says.
+    pub(crate) fn sizes(&self) -> Vec<(&'static str, u64)> {
+        let places = self.places.get().into_iter().flatten();
+        places.filter_map(|place| Some((place.store, disk::size_bytes(&place.path)?))).collect()
+    }
+
     /// Places without room.
     fn full(&self) -> impl Iterator<Item = (&Place, u64)> {
         self.free().filter(|(place, free)| *free < place.needs)

@@ -32,7 +32,8 @@ fn every_alert_has_an_entry_and_is_about_metrics_that_exist() {
         for name in expression.split("hundi_gateway_").skip(1) {
             let end = name.find(|it: char| !it.is_ascii_alphanumeric() && it != '_');
             let name = &name[..end.unwrap_or(name.len())];
-            let plain = name.strip_suffix("_bucket").unwrap_or(name);
+            let plain =
+                name.strip_suffix("_bucket").or(name.strip_suffix("_count")).unwrap_or(name);
             assert!(metrics.contains(plain), "{expression} asks for {name}");
             used += 1;
         }

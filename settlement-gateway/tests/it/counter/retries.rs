@@ -95,6 +95,13 @@ async fn what_was_done_is_answered_as_it_was_whatever_has_changed() {
         assert_eq!(asha.ok(&first, &json!({})), paid);
         assert_eq!(asha.post(&second, &json!({})).0, 404);
 
+        // Each of those is counted, by the pattern of its path.
+        let metrics = String::from_utf8(bank.download("/metrics")).unwrap();
+        let route = r#"people_request_seconds_count{route="/v1/requests/{id}/accept","#;
+        for counted in ["status=\"200\"} 4\n", "status=\"404\"} 1\n"] {
+            assert!(metrics.contains(&format!("{route}{counted}")), "{metrics}");
+        }
+
         // A core banking system does the same by a reference.
         let reference = |digits: &str| digits.repeat(16);
         let opening = json!({ "name": "Nila", "currency": "INR", "reference": reference("a1") });

@@ -1,0 +1,65 @@
+//! How busy the machine is, as Linux says in `/proc`. What the system does not say is left out.
+
+use std::fs::read_to_string;
+
+/// Parts of a second in which Linux counts a processor's time for programs.
+const TICKS_PER_SECOND: u64 = 100;
+
+/// What is read off at one moment.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct Machine {
+    /// Seconds of all processors together since the machine started, by mode.
+    pub(crate) processor: Vec<(&'static str, u64)>,
+    /// Bytes of memory, by kind.
+    pub(crate) memory: Vec<(&'static str, u64)>,
+}
+
+impl Machine {
+    /// Asks the system, which waits for no disk.
+    pub(crate) fn read() -> Self {
+        let [stat, meminfo, status] = ["/proc/stat", "/proc/meminfo", "/proc/self/status"]
+            .map(|path| read_to_string(path).unwrap_or_default());
+        Self::parse(&stat, &meminfo, &status)
+    }
+
+    fn parse(stat: &str, meminfo: &str, status: &str) -> Self {
+        let mut processor = Vec::new();
+        // The time of guests, which follows, is in that of users.
+        if let [user, nice, system, idle, waiting, hard, soft, stolen, ..] =
+            numbers(stat, "cpu ")[..]
+        {
+            let busy = user + nice + system + hard + soft + stolen;
+            let modes = [("busy", busy), ("idle", idle), ("waiting", waiting)];
+            processor.extend(modes.map(|(mode, ticks)| (mode, ticks / TICKS_PER_SECOND)));
+        }
+        let bytes = |text: &str, name: &str| numbers(text, name).first().map(|kib| kib * 1_024);
+        let memory = [
+            ("total", bytes(meminfo, "MemTotal:")),
+            ("available", bytes(meminfo, "MemAvailable:")),
+            ("gateway", bytes(status, "VmRSS:")),
+        ];
+        let memory = memory.into_iter().filter_map(|(kind, bytes)| Some((kind, bytes?)));
+        Self { processor, memory: memory.collect() }
+    }
+}
+
+/// The numbers behind a name that a line begins with.
+fn numbers(text: &str, name: &str) -> Vec<u64> {
+    let line = text.lines().find_map(|line| line.strip_prefix(name)).unwrap_or_default();
+    line.split_whitespace().map_while(|word| word.parse().ok()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_linux_says_is_read_and_nothing_is_made_up() {
+        let stat = "cpu  100 200 300 5000 700 100 100 200 50 0\ncpu0 1 2 3 4 5 6 7 8 0 0\n";
+        let meminfo = "MemTotal:    8 kB\nMemFree:    1 kB\nMemAvailable:    4 kB\n";
+        let machine = Machine::parse(stat, meminfo, "Name:\tgateway\nVmRSS:\t  2 kB\n");
+        assert_eq!(machine.processor, [("busy", 10), ("idle", 50), ("waiting", 7)]);
+        assert_eq!(machine.memory, [("total", 8_192), ("available", 4_096), ("gateway", 2_048)]);
+        assert_eq!(Machine::parse("", "", ""), Machine::default());
+    }
+}
