@@ -19,6 +19,12 @@ pub(crate) fn is_doubted(bank: &Bank, now: u64) -> bool {
     bank.doubts_clock() || now.saturating_add(CLOCK_APART_SECONDS_MAX) < begins
 }
 
+/// By how many seconds somebody has waited longer than `most` since an event, if so. After a clock that was ahead, events
+/// are dated later than `now` and nobody can tell: then the wait is over.
+pub(crate) fn beyond(since: u64, now: u64, most: u64) -> Option<u64> {
+    now.checked_sub(since).map_or(Some(0), |waited| waited.checked_sub(most))
+}
+
 /// See the module.
 #[derive(Debug)]
 pub(crate) struct Clock {
@@ -109,5 +115,11 @@ mod tests {
         let made = u64::from(bank.network().definition().start);
         assert!(is_doubted(&bank, made - 600));
         assert!(!is_doubted(&bank, made - 1) && !is_doubted(&bank, made + DAY));
+    }
+
+    #[test]
+    fn nobody_waits_until_a_date_that_was_ahead_has_come() {
+        assert_eq!([DAY, DAY + 9, DAY + 12].map(|now| beyond(DAY, now, 10)), [None, None, Some(2)]);
+        assert_eq!(beyond(DAY + 3_600, DAY, 10), Some(0));
     }
 }

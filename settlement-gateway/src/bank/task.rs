@@ -316,8 +316,7 @@ impl Owner {
 
     /// For how many seconds somebody has waited for a checkpoint beyond what may be.
     fn overdue(&self) -> Option<u64> {
-        let since = self.due()?;
-        now().saturating_sub(since).checked_sub(CHECKPOINT_SECONDS_MAX)
+        crate::clock::beyond(self.due()?, now(), CHECKPOINT_SECONDS_MAX)
     }
 
     /// Has checkpoints signed that are due: the more, the more is decided, or they fall behind.
