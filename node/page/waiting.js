@@ -8,7 +8,7 @@ import { Icon, Seal } from "/page/parts.js";
 import { called, isUrgent, sureness, waitsForPayee } from "/page/payment.js";
 import { cancelled, noteCancelled } from "/page/sale.js";
 import { choose, counted, unasked } from "/page/village.js";
-import { date, money, say } from "/page/words.js";
+import { date, has, money, say } from "/page/words.js";
 
 const Card = ({ name, mark, text, children }) =>
   html`<div class="card"><${Seal} name=${name} children=${mark} /><p>${text}</p>${children && html`<div class="answers">${children}</div>`}</div>`;
@@ -36,7 +36,7 @@ function ofVillage(own, go) {
 }
 
 /** All of them, the most pressing first. */
-export function cards({ own, payments, credits, requests, answered, go }) {
+export function cards({ own, account, payments, credits, requests, answered, go }) {
   const about = (payment) => ({ sum: money(payment.amount_minor, payment.currency), name: called(payment), day: payment.claim_until && date(payment.claim_until) });
   const card = (text, button, open, mark) => (payment) => html`<${Card} key=${payment.id ?? payment.key ?? payment.ref} name=${called(payment)} mark=${mark} text=${say(text, about(payment))}>
     <button class="or" onClick=${() => open(payment)}>${say(button)}</button></${Card}>`;
@@ -55,6 +55,7 @@ export function cards({ own, payments, credits, requests, answered, go }) {
     ...(urgent ? [urgent] : []).map(card("urgent", "look", detail, "!")),
     ...payments.filter((it) => it.direction === "in" && sureness(it).disputed).slice(0, 1).map(card("disputed", "look", detail, "!")),
     ...requests.filter((it) => !silent.some(({ key }) => key === it.id)).map((request) => html`<${Asks} key=${request.id} request=${request} answered=${answered} go=${go} />`),
+    ...Object.entries(account?.off ?? {}).filter(([way]) => has(`off-${way}`)).map(([way, notice]) => html`<${Card} key=${way} mark="!" text="${say(`off-${way}`)} ${notice}" />`),
     ...(own ? ofVillage(own, go) : []),
   ];
 }

@@ -5,6 +5,7 @@ import { isInside, onOther, own, ownerBefore, stepAside, takeLogin, whoIsHere } 
 import { Ward } from "/counter/care.js";
 import { Contacts } from "/counter/contacts.js";
 import { forget } from "/counter/data.js";
+import { Details, Pause } from "/counter/details.js";
 import { Devices } from "/counter/devices.js";
 import { ByWallet, Join, Login, NewPassword, Other } from "/counter/door.js";
 import { Home } from "/counter/home.js";
@@ -33,6 +34,8 @@ const SCREENS = {
   move: () => html`<${Move} />`,
   contacts: ({ of, month: name }) => html`<${Contacts} key=${of} account=${of} name=${name && decodeURIComponent(name)} />`,
   devices: ({ of }) => html`<${Devices} author=${of} />`,
+  details: () => html`<${Details} />`,
+  pause: () => html`<${Pause} />`,
   passkeys: () => html`<${Passkeys} />`,
   rules: () => html`<${Rules} />`,
   ward: ({ of, month }) => (month ? html`<${Moved} key=${of} month=${month} ward=${of} />` : html`<${Ward} key=${of} id=${of} />`),

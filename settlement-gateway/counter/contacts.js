@@ -20,10 +20,10 @@ async function keep(who, name) {
 /** Those who may be meant by what is typed so far. */
 export function Suggested({ text, choose }) {
   const all = useContacts().data?.contacts ?? [];
-  const wanted = text.trim().toLowerCase();
-  const isMeant = all.some((it) => it.name.toLowerCase() === wanted);
-  const found = isMeant ? [] : all.filter((it) => it.name.toLowerCase().includes(wanted)).slice(0, SUGGESTED);
-  const isOne = ({ name }) => all.filter((it) => it.name.toLowerCase() === name.toLowerCase()).length === 1;
+  const wanted = text.trim().toLowerCase().normalize();
+  const isMeant = all.some((it) => it.name.toLowerCase().normalize() === wanted);
+  const found = isMeant ? [] : all.filter((it) => it.name.toLowerCase().normalize().includes(wanted)).slice(0, SUGGESTED);
+  const isOne = ({ name }) => all.filter((it) => it.name.toLowerCase().normalize() === name.toLowerCase().normalize()).length === 1;
   // Two of one name are told apart, and chosen, by their numbers.
   return found.length > 0 && html`<ul class="chips" aria-label=${say("contacts")}>${found.map((it) => html`<li key=${it.account + it.name}>
     <button type="button" onClick=${() => choose(isOne(it) ? it.name : it.account)}>${isOne(it) ? it.name : `${it.name} · ${it.account.slice(0, 4)}`}</button></li>`)}</ul>`;

@@ -29,9 +29,6 @@ function Door({ title, why, button, send, back = null, children, below = () => n
     <div class="actions"><${Do} isBusy=${isBusy}>${button}</${Do}>${below(go)}</div></form></${Screen}>`;
 }
 
-const Phone = ({ value, change, hint, kind }) =>
-  html`<${Field} id="phone" label=${say("phone")} hint=${hint} type="tel" autocomplete=${kind} required value=${value} change=${change} />`;
-
 export function Login({ why, inside, spoken }) {
   const [phone, setPhone] = useState("");
   const [password, setPassword] = useState("");
@@ -42,7 +39,8 @@ export function Login({ why, inside, spoken }) {
   const below = (go) => html`<${Offer}><button type="button" onClick=${() => go(by(logIn))}>${say("passkey-log-in")}</button></${Offer}>${!hasWallet() && html`<a class="button" href="#/scan">${say("by-wallet")}</a>`}<a class="button" href="#/join">${say("join")}</a>
     <button type="button" class="quiet" onClick=${spoken} ...${otherLanguage()} />`;
   return html`<${Door} title=${say("log-in")} back=${hasWallet() ? "/" : null} why=${why} button=${say("log-in")} send=${by(() => ask("/v1/logins", { phone, password }))} below=${below}>
-    <${Phone} kind="username" value=${phone} change=${setPhone} /><${Password} kind="current-password" value=${password} change=${setPassword} />
+    <${Field} id="phone" label=${say("phone-or-email")} inputmode="email" autocomplete="username" autocapitalize="none" spellcheck=${false} required value=${phone} change=${setPhone} />
+    <${Password} kind="current-password" value=${password} change=${setPassword} />
     <p class="soft">${say("forgotten")}</p></${Door}>`;
 }
 
@@ -103,6 +101,6 @@ export function Join() {
   }
   return html`<${Door} title=${say("join")} why=${say("join-why")} button=${say("join-do")} send=${send} back="#/">
     <${Field} id="name" label=${say("name")} autocomplete="name" required value=${form.name} change=${change("name")} />
-    <${Phone} kind="tel" value=${form.phone} change=${change("phone")} hint=${say("phone-hint")} />
+    <${Field} id="phone" label=${say("phone")} type="tel" autocomplete="tel" required value=${form.phone} change=${change("phone")} hint=${say("phone-hint")} />
     <div class="field"><label for="currency">${say("currency")}</label><select id="currency" value=${form.currency} onChange=${(it) => change("currency")(it.target.value)}>${currencies()}</select></div></${Door}>`;
 }

@@ -4,6 +4,7 @@ import { html } from "/page/vendor/preact.js";
 import { hasWallet } from "/counter/api.js";
 import { mostOf, Wards } from "/counter/care.js";
 import { useData, useMe } from "/counter/data.js";
+import { Notices, useOff } from "/counter/details.js";
 import { beginAnew, sent } from "/counter/draft.js";
 import { movable } from "/counter/move.js";
 import { Big, given, Problem, useHeading } from "/counter/parts.js";
@@ -14,10 +15,10 @@ const ANSWERS = { declined: "request-declined-own", paid: "request-paid" };
 const ANSWERED_MS = 2 * 86_400_000;
 
 /** What is on an account, and what of it can be paid now. Several accounts are told apart by their names. */
-function Account({ name, isOnly, most, currency, balance_minor: balance, offline_minor: offline, pending_minor: pending }) {
+function Account({ name, isOnly, paysNothing, most, currency, balance_minor: balance, offline_minor: offline, pending_minor: pending }) {
   const payable = Math.min(balance, most.today);
   const fact = (name, minor) => html`<div><dt>${say(name)}</dt><dd>${money(minor, currency)}</dd></div>`;
-  return html`<section class="account"><h2>${isOnly ? say("balance") : name}</h2><${Big} minor=${isOnly ? payable : balance} currency=${currency} />
+  return html`<section class="account"><h2>${isOnly ? say(paysNothing && payable === balance ? "held" : "balance") : name}</h2><${Big} minor=${isOnly ? payable : balance} currency=${currency} />
     <dl>${payable < balance && (isOnly ? fact("held", balance) : fact("balance", payable))}
       ${payable < balance && most.day !== undefined && [fact("day-max", most.day), fact("left-today", most.today)]}${most.once < payable && fact("most", most.once)}
       ${offline > 0 && fact("offline", offline)}${pending > 0 && fact("pending", pending)}</dl></section>`;
@@ -30,6 +31,7 @@ const Asked = ({ title, requests }) => requests.length > 0 && html`<section><h2>
 export function Home({ me: first }) {
   const me = useMe(first);
   const [accounts, requests, guardian] = [useData("/v1/accounts"), useData("/v1/requests"), useData("/v1/guardian")];
+  const off = useOff();
   const heading = useHeading(me.name);
   const all = requests.data?.requests ?? [];
   const open = all.filter((it) => it.state === "open");
@@ -42,9 +44,10 @@ export function Home({ me: first }) {
   return html`<main class="home">${hasWallet() && html`<a class="back" href="/">${say("wallet")}</a>`}<header><h1 ref=${heading} tabindex="-1">${me.name}</h1><a href="#/me" class="quiet button">${say("me")}</a></header>
     ${sent(false).map((name) => html`<a class="note doubt" href="#/${name}">${say("unanswered")}</a>`)}
     ${sent(true).map((name) => html`<a class="note" href="#/${name}">✓ ${say("answered")}</a>`)}
+    <${Notices} ...${off} />
     ${isStopped && html`<p class="note">${say("stopped-by", { name: guardian.data.guardian.name })}</p>`}
     ${me.pays_from * 1000 > Date.now() && html`<p class="note">${say("newcomer", { day: day(me.pays_from) })}</p>`}
-    ${given(known, (own) => own.map((it) => html`<${Account} ...${it} isOnly=${own.length === 1} most=${mostOf({ me, guarded: guardian.data, currency: it.currency })} />`))}
+    ${given(known, (own) => own.map((it) => html`<${Account} ...${it} isOnly=${own.length === 1} paysNothing=${off.paysNothing} most=${mostOf({ me, guarded: guardian.data, currency: it.currency })} />`))}
     <${Problem} text=${!known.problem && requests.problem} />
     <${Asked} title=${say("ask-you")} requests=${open.filter((it) => it.incoming)} />
     <${Asked} title=${say("asked-by-you")} requests=${[...open.filter((it) => !it.incoming), ...answered]} />

@@ -20,12 +20,12 @@ const LINES = 200;
 
 function Line({ line, account, currency, isOwn }) {
   const { kind, other, memo, slip, date, time, change_minor: minor, id } = line;
-  const what = say(`${kind}-${minor < 0 ? "out" : "in"}`);
+  const what = say(line.by_bank ? "by-bank" : `${kind}-${minor < 0 ? "out" : "in"}`);
   // Cash has nobody on the other side.
   const name = kind === "counter" ? "" : other;
   const shown = html`<span><b>${name || what}</b><small>${[clockOf(date, time), name && what, memo, slip && say("slip-number", { slip }), account].filter(Boolean).join(" · ")}</small></span>
     <span class="sum ${minor > 0 ? "sure" : ""}">${change(minor, currency)}</span>`;
-  return isOwn && kind === "transfer" ? html`<a href="#/payment/${id}">${shown}</a>` : html`<div>${shown}</div>`;
+  return isOwn && kind === "transfer" && !line.by_bank ? html`<a href="#/payment/${id}">${shown}</a>` : html`<div>${shown}</div>`;
 }
 
 /** The latest lines of all accounts by their days, newest first. Several accounts are told apart by their names. */

@@ -51,6 +51,9 @@ export async function switchLanguage() {
 /** A text, with its parts put in. */
 export const say = (name, parts) => fill(words[name] ?? name, parts);
 
+/** Whether there is a text for it. */
+export const has = (name) => name in words;
+
 /** What a button for the next language has. */
 export const otherLanguage = () => toNext(language);
 

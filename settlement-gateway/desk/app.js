@@ -6,6 +6,7 @@ import { clear } from "/desk/data.js";
 import { Desk } from "/desk/desk.js";
 import { FirstPassword, Login } from "/desk/login.js";
 import { Problem } from "/desk/parts.js";
+import { setMe as noteMe } from "/desk/role.js";
 import { setZone } from "/desk/when.js";
 import { say, speak } from "/desk/words.js";
 
@@ -24,6 +25,7 @@ function App() {
     try {
       const found = await ask("/v1/me");
       setZone(found.time_zone);
+      noteMe(found);
       setMe(found);
       setState("inside");
     } catch (refused) {

@@ -3,8 +3,12 @@
 import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { at } from "/desk/address.js";
 import { patient } from "/desk/api.js";
+import { Choose, Filter } from "/desk/filter.js";
 import { Exact, Facts, Problem } from "/desk/parts.js";
-import { clock, now } from "/desk/when.js";
+import { savesAll } from "/desk/role.js";
+import { SaveFile } from "/desk/save-file.js";
+import { periods } from "/desk/statement.js";
+import { clock, month, now } from "/desk/when.js";
 import { number, say } from "/desk/words.js";
 
 const CHANGED = "audited";
@@ -30,6 +34,16 @@ function Found({ found, at }) {
     <${Facts} of=${[sum("events"), sum("transactions"), sum("entries"), sum("settled"), [say("audit-head"), html`<${Exact} text=${found.head} />`]]} />`;
 }
 
+/** One file with all that an auditor asks for. */
+function ForAuditor() {
+  const { months, years } = periods();
+  const [period, choose] = useState(months[1]);
+  const options = [...months.map((it) => [it, month(`${it}-01`)]), ...years.map((it) => [it, say("year", { year: it })])];
+  return html`<section class="card narrow"><h2>${say("for-auditor")}</h2><p class="soft">${say("about-for-auditor")}</p>
+    <${Filter}><${Choose} label=${say("period")} value=${period} options=${options} change=${choose} />
+      <${SaveFile} main path=${at(["audit", `${period}.xlsx`])} name="audit-${period}.xlsx" text=${say("save-for-auditor")} /></${Filter}></section>`;
+}
+
 export function Audit() {
   const [, redraw] = useState(0);
   useEffect(() => {
@@ -38,7 +52,7 @@ export function Audit() {
     return () => removeEventListener(CHANGED, look);
   }, []);
   const { isRunning, found, problem } = audit;
-  return html`<section class="card narrow"><h2>${say("books-audit")}</h2><p class="soft">${say("about-audit")}</p>
+  return html`${savesAll() && html`<${ForAuditor} />`}<section class="card narrow"><h2>${say("books-audit")}</h2><p class="soft">${say("about-audit")}</p>
     <${Problem} text=${problem} />
     ${found && html`<${Found} ...${audit} />`}
     ${isRunning && html`<p role="status">${say("audit-runs")}</p>`}

@@ -1,12 +1,13 @@
 // Days with their totals, and closing them: a month in one go, after a look at what is closed.
 
 import { html, useEffect, useState } from "/page/vendor/preact.js";
-import { at } from "/desk/address.js";
+import { at, to as address } from "/desk/address.js";
 import { read, useData, useDraft } from "/desk/data.js";
 import { Currencies, Day, Filter, Press } from "/desk/filter.js";
 import { request } from "/desk/kinds.js";
 import { Moment, Problem, given } from "/desk/parts.js";
 import { Result } from "/desk/result.js";
+import { onlyReads } from "/desk/role.js";
 import { refine } from "/desk/route.js";
 import { Sending } from "/desk/send.js";
 import { called, useStaff } from "/desk/staff.js";
@@ -18,13 +19,16 @@ import { money, number, say, sayMany } from "/desk/words.js";
 const [DAYS, PARTS] = [31, 3];
 
 /** What is summed of a day besides what was paid. */
-const SUMS = ["refunded_minor", "in_minor", "out_minor"];
+const SUMS = ["refunded_minor", "in_minor", "out_minor", "corrected_minor"];
 
 /** What was paid in a currency: by phones, online, and from one account to another at the desk. */
 export function paidIn({ currencies }, currency) {
   const { payments = 0, paid_minor: paid = 0, transfers = 0, transferred_minor: moved = 0 } = currencies[currency] ?? {};
   return { payments: payments + transfers, paid_minor: paid + moved };
 }
+
+/** What was refused, by phones and online. Days that an earlier release has closed know only the first. */
+export const refusedIn = ({ refused, rejected }) => (refused ? Object.values(refused).reduce((sum, it) => sum + it, 0) : rejected);
 
 /** What came back on a day after the books had been lost, in words: it had happened before. */
 export function recoveredIn({ recovered = {} }, currency) {
@@ -38,7 +42,7 @@ function totals(days, currency) {
   const add = (of) => days.reduce((sum, it) => sum + (of(it) ?? 0), 0);
   const paid = ["payments", "paid_minor"].map((name) => [name, add((it) => paidIn(it, currency)[name])]);
   const sums = [...paid, ...SUMS.map((name) => [name, add((it) => it.currencies[currency]?.[name])])];
-  return { ...Object.fromEntries(sums), rejected: add((it) => it.rejected) };
+  return { ...Object.fromEntries(sums), rejected: add(refusedIn) };
 }
 
 /** Days below each other, with their sum at the foot. */
@@ -52,12 +56,12 @@ function DayTable({ label, days, currency }) {
   const count = (name) => ({ name: say(`day-${name}`), kind: "sum", show: (it) => number(it.sums[name]) });
   const sum = (name) => ({ name: say(`day-${name}`), kind: "sum", show: (it) => money(it.sums[name], currency) });
   const columns = [
-    { name: say("day"), kind: "main", show: (it) => (it.date ? weekday(it.date) : say("in-all")) },
-    sum("paid_minor"), count("payments"), count("rejected"), ...SUMS.map(sum),
+    { name: say("day"), kind: "main", show: (it) => (it.date ? weekday(it.date) : say("in-all")), by: (it) => it.date },
+    sum("paid_minor"), count("payments"), count("rejected"), ...SUMS.filter((name) => name !== "corrected_minor" || days.some((it) => it.currencies[currency]?.[name])).map(sum),
     { name: say("state"), kind: "wide", show: (it) => it.date && state(it) },
   ];
   const rows = days.map((it) => ({ ...it, id: it.date, sums: totals([it], currency) }));
-  return html`<div class="numbers"><${Table} label=${label} rows=${rows} columns=${columns} foot=${{ sums: totals(days, currency) }} empty=${say("no-days")} /></div>`;
+  return html`<div class="numbers"><${Table} label=${label} rows=${rows} columns=${columns} href=${(it) => it.date && address(["journal"], { from: it.date })} foot=${{ sums: totals(days, currency) }} empty=${say("no-days")} /></div>`;
 }
 
 /** The days up to that one that nobody has closed, oldest first, and whether there may be earlier ones. */
@@ -105,7 +109,7 @@ export function Days({ place, me }) {
   const currencies = [...new Set((asked.data?.days ?? []).flatMap((it) => Object.keys(it.currencies)))];
   const currency = wanted ?? (currencies.includes("INR") ? "INR" : (currencies[0] ?? "INR"));
   const older = html`<${Press} act=${() => look({ to: addDays(asked.data.days[0].date, -1) })}>${say("earlier")}</${Press}>`;
-  return html`<section class="card"><h2>${say("deed-days-close")}</h2>
+  return html`<section class="card" hidden=${onlyReads()}><h2>${say("deed-days-close")}</h2>
       <${Filter}><${Day} label=${say("close-until")} max=${yesterday} value=${close} change=${(close) => look({ close })} />
         <p class="buttons"><${Press} quiet=${false} act=${() => look({ close: endOfMonth })}>${month(endOfMonth)}</${Press}>
           <${Press} quiet=${false} act=${() => look({ close: yesterday })}>${say("until-yesterday")}</${Press}></p></${Filter}>

@@ -13,6 +13,7 @@ import { request } from "/desk/kinds.js";
 import { useOwner } from "/desk/owner.js";
 import { Problem } from "/desk/parts.js";
 import { Purse, useLast } from "/desk/purse.js";
+import { BeforeCash, CASH } from "/desk/receipt.js";
 import { Result } from "/desk/result.js";
 import { Sending } from "/desk/send.js";
 import { TwinInForm, useTwin } from "/desk/slips.js";
@@ -59,7 +60,7 @@ export function DeedForm({ kind, query, me }) {
   const [parts, wrongs] = [{ ...given }, {}];
   for (const name of names) {
     try {
-      parts[name] = valueOf(name, typed[name], currency);
+      parts[name] = valueOf(name, typed[name], currency, typed);
     } catch (refused) {
       if (!(refused instanceof Wrong)) throw refused;
       wrongs[name] = refused.message;
@@ -77,6 +78,7 @@ export function DeedForm({ kind, query, me }) {
   return html`<div class="beside"><div>
       <${Problem} text=${missing?.message} />
       ${has(`about-${kind}`) && html`<p class="soft">${say(`about-${kind}`)}</p>`}
+      ${kind in CASH && html`<${BeforeCash} currency=${currency} account=${account} />`}
       <${Parts} kind=${kind} parts=${named} owner=${owner} />
       <${Sending} kind=${kind} draft=${draft} asks=${request(kind, parts)} write=${write} done=${setDeed} me=${me} sums=${sums} currency=${currency}>
         <div ref=${fields}>${names.map((name) => html`<${Field} key=${name} name=${name} kind=${kind} value=${typed[name]} wrong=${wrong[name]}

@@ -8,19 +8,24 @@ import { Problem } from "/desk/parts.js";
 import { depth, go, usePlace } from "/desk/route.js";
 import { Applications } from "/desk/screens/applications.js";
 import { Books } from "/desk/screens/books.js";
+import { Calls } from "/desk/screens/calls.js";
 import { Customer } from "/desk/screens/customer.js";
 import { Customers } from "/desk/screens/customers.js";
 import { Deed } from "/desk/screens/deed.js";
 import { Deeds } from "/desk/screens/deeds.js";
 import { Device } from "/desk/screens/device.js";
+import { Figures } from "/desk/screens/figures.js";
 import { Form } from "/desk/screens/form.js";
 import { Invitations } from "/desk/screens/invitations.js";
+import { Journal } from "/desk/screens/journal.js";
 import { Limits } from "/desk/screens/limits.js";
 import { Me } from "/desk/screens/me.js";
 import { Payment } from "/desk/screens/payment.js";
 import { Review } from "/desk/screens/review.js";
 import { Reviews } from "/desk/screens/reviews.js";
 import { Staff } from "/desk/screens/staff.js";
+import { Off, Switches } from "/desk/screens/switches.js";
+import { Till, Tills } from "/desk/screens/tills.js";
 import { Today } from "/desk/screens/today.js";
 import { useTasks } from "/desk/tasks.js";
 import { say } from "/desk/words.js";
@@ -30,13 +35,14 @@ const SCREENS = {
   __proto__: null,
   today: [Today], customers: [Customers, Customer], devices: [Device, Device], payments: [Payment, Payment], deeds: [Deeds, Deed],
   do: [Form, Form], reviews: [Reviews, Review], books: [Books, Books], invitations: [Invitations], applications: [Applications], limits: [Limits], staff: [Staff], me: [Me],
+  tills: [Tills, Till], journal: [Journal], calls: [Calls], figures: [Figures], switches: [Switches],
 };
-const MENU = ["today", "customers", "applications", "invitations", "limits", "reviews", "deeds", "books"];
+const MENU = ["today", "customers", "tills", "calls", "applications", "invitations", "limits", "reviews", "deeds", "journal", "books", "figures", "switches"];
 /** What `hundi history` and the phones show of a payment. */
 const PAYMENT = /^(?:\s*[0-9a-f]){64}$/i;
 
 function Menu({ me, here, tasks, isOpen, close }) {
-  const names = me.role === "admin" ? [...MENU, "staff"] : MENU;
+  const names = ["admin", "auditor"].includes(me.role) ? [...MENU, "staff"] : MENU;
   const waiting = (name) => tasks.filter((it) => it.screen === name).reduce((sum, it) => sum + (it.count ?? 0), 0);
   return html`<nav id="menu" class=${isOpen ? "menu open" : "menu"} aria-label=${say("menu")} onClick=${close}>
     ${names.map((name) => html`<a href=${to([name])} aria-current=${here === name ? "page" : undefined}>${say(`screen-${name}`)}
@@ -46,7 +52,7 @@ function Menu({ me, here, tasks, isOpen, close }) {
 
 /** A screen that breaks takes nothing else with it. */
 function Screen({ place, ...rest }) {
-  const [broken] = useErrorBoundary((error) => console.error(error));
+  const [broken] = useErrorBoundary((error) => reportError(error));
   const [name = "today", one] = place.path;
   const [all, single = all] = SCREENS[name] ?? [];
   if (broken || !all) return html`<${Problem} text=${say(broken ? "broken" : "no-screen")} /><p><a href=${to(["today"])}>${say("screen-today")}</a></p>`;
@@ -84,6 +90,6 @@ export function Desk({ me, left }) {
       <a class="me" href=${to(["me"])}><span>${me.name}</span> <span class="soft small">${say(`role-${me.role}`)}</span></a>
     </header>
     <${Menu} me=${me} here=${place.path[0] ?? "today"} tasks=${tasks} isOpen=${isOpen} close=${() => setOpen(false)} />
-    <main><${Screen} key=${path} place=${place} me=${me} tasks=${tasks} left=${left} /></main>
+    <main>${place.path[0] !== "switches" && html`<${Off} />`}<${Screen} key=${path} place=${place} me=${me} tasks=${tasks} left=${left} /></main>
     ${isSilent && html`<p class="note problem silence" role="alert">${say("silent")}</p>`}`;
 }

@@ -15,6 +15,8 @@ export const sumsOf = (parts) => Object.fromEntries(Object.entries(parts).filter
 /** With what a sum is compared, and the words for it; nothing when it is usual. */
 function compare(kind, name, minor, { owner, last, held }) {
   const holds = owner ? owner.balance_minor + owner.reserved_minor : 0;
+  // Whoever corrects a sum has looked at its zeros.
+  if (kind === "accounts-correct") return null;
   if (kind === "limits") {
     if (held && minor >= held * FAR) return ["limit", held];
     return owner && minor > Math.max(holds, held ?? 0) && ["cover", holds];

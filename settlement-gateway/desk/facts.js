@@ -6,12 +6,16 @@ import { isSum } from "/desk/fields.js";
 import { HolderName } from "/desk/holders.js";
 import { Customer, deviceName } from "/desk/owner.js";
 import { Exact, Facts, Sum, short } from "/desk/parts.js";
+import { Booked } from "/desk/receipt.js";
 import { weekday } from "/desk/when.js";
 import { has, say, sayMany } from "/desk/words.js";
 
 function shown(name, value, { currency, owner }) {
   if (isSum(name)) return currency ? html`<${Sum} minor=${value} currency=${currency} />` : value;
-  if (["account", "to", "other"].includes(name)) return html`<${Customer} account=${value} />`;
+  if (["account", "to", "other"].includes(name)) return html`<${Customer} account=${value} numbered />`;
+  if (name === "of") return html`<${Booked} id=${value} />`;
+  if (name === "till") return html`<a href=${to(["tills", value])}>${short(value)}</a>`;
+  if (value === "") return html`<span class="soft">${say("taken-away")}</span>`;
   if (name === "holder") return html`<${HolderName} holder=${value} links />`;
   if (name === "author") return html`<a href=${to(["devices", value])}>${deviceName(value, owner)}</a>`;
   if (name === "denied") return value.length ? value.map((it) => html`<a href=${to(["payments", it])}>${short(it)}</a> `) : say("nobody");

@@ -1,18 +1,22 @@
 // Fields of the forms, by the names that the operator's API has for them.
 
 import { html } from "/page/vendor/preact.js";
-import { Find } from "/desk/find.js";
+import { Find, apart } from "/desk/find.js";
 import { Sum } from "/desk/parts.js";
 import { has, readSum, say } from "/desk/words.js";
 
-const CHOICES = { role: ["support", "reviewer", "admin"], reason: ["lost", "decision"], tier: ["0", "1", "2", "3"] };
+export const CHOICES = {
+  role: ["support", "teller", "reviewer", "admin", "auditor"], reason: ["lost", "decision"], tier: ["0", "1", "2", "3"],
+  way: ["online", "offline", "cash_in", "cash_out", "transfers", "refunds", "requests", "shares", "rules"],
+  group: ["everybody", "tier0", "tier1", "tier2", "tier3", "shops", "villages"],
+};
 const TICKS = ["show_name", "same_person", "credit", "bearer"];
 const CUSTOMERS = ["to", "account", "other"];
 /** What may be left empty: without a label a device has none any more, and not all cash has a slip. */
-const OPTIONAL = ["label", "memo", "slip", "cap_minor", "guarantee_minor", "lost"];
-const NUMBERS = ["tier", "lost"];
+const OPTIONAL = ["label", "memo", "slip", "cap_minor", "guarantee_minor", "lost", "email", "box", "payments", "days"];
+const NUMBERS = ["tier", "lost", "payments", "days"];
 /** What is there before somebody types; times are in days. */
-const USUAL = { show_name: true, expires_s: "1", claim_s: "7" };
+const USUAL = { show_name: true, expires_s: "1", claim_s: "7", group: "everybody" };
 const DAY_S = 86_400;
 
 export const isSum = (name) => name.endsWith("_minor");
@@ -30,7 +34,9 @@ export class Wrong extends Error {
 }
 
 /** A field as the gateway takes it; fails with what to do. */
-export function valueOf(name, typed, currency) {
+export function valueOf(name, typed, currency, all = {}) {
+  // An e-mail address logs in as well.
+  if (name === "phone" && !typed.trim() && all.email?.trim()) return undefined;
   if (TICKS.includes(name)) return typed === true || typed === "true";
   if (CUSTOMERS.includes(name)) {
     if (!typed) throw new Wrong(name, say("choose-customer"));
@@ -75,9 +81,9 @@ function SumField({ value, change, currency, ...given }) {
 }
 
 function CustomerField({ id, value, change, label }) {
-  const pick = ({ account, name }) => change({ account, name });
+  const pick = (it) => change({ account: it.account, name: it.name, apart: apart(it) });
   if (!value) return html`<${Find} id=${id} label=${label} hint=${say("find-hint")} pick=${pick} />`;
-  return html`<p class="chosen"><b>${value.name}</b> <code>${value.account}</code>
+  return html`<p class="chosen"><b>${value.name}</b> <span class="soft">${value.apart}</span>
     <button type="button" class="quiet" id=${id} onClick=${() => change("")}>${say("other")}</button></p>`;
 }
 
@@ -89,6 +95,8 @@ function CurrencyField({ id, value, change, currencies }) {
 
 const TextField = ({ value, change, ...given }) => html`<input autocomplete="off" value=${value} onInput=${(it) => change(it.target.value)} ...${given} />`;
 
+const LinesField = ({ value, change, ...given }) => html`<textarea rows="3" value=${value} onInput=${(it) => change(it.target.value)} ...${given}></textarea>`;
+
 /** One of a few, each with what it means. */
 function Choice({ name, value, change }) {
   const why = (it) => has(`${name}-${it}-why`) && html`<span class="soft small">${say(`${name}-${it}-why`)}</span>`;
@@ -96,7 +104,7 @@ function Choice({ name, value, change }) {
     <span>${say(`${name}-${it}`)} ${why(it)}</span></label>`);
 }
 
-const inputOf = (name) => (isSum(name) ? SumField : CUSTOMERS.includes(name) ? CustomerField : name === "currency" ? CurrencyField : TextField);
+const inputOf = (name) => (isSum(name) ? SumField : CUSTOMERS.includes(name) ? CustomerField : name === "currency" ? CurrencyField : ["notes", "text"].includes(name) ? LinesField : TextField);
 
 /** One field with its name, what it is for, and what is wrong with it. */
 export function Field({ name, value, change, currency, currencies, wrong, kind }) {

@@ -17,6 +17,7 @@ export function Files({ me }) {
       <p class="buttons"><${Offer} kind="accounts-export" /></p></section>
     <section class="card"><h2>${say("records")}</h2><p class="soft">${say("about-records")}</p>
       <p class="buttons"><${SaveFile} path=${at(["records"])} name="bank-${today()}.hundi" text=${say("save-records")} /></p></section>`;
+  if (me.role === "auditor") return html`<p class="soft">${say("only-reads")}</p>`;
   return html`<${TakeFile} kind="entries-take" me=${me}>${(found) => html`<${Found} ...${found} />`}</${TakeFile}>
     ${me.role === "admin" && html`<div class="pair">${forAdmins()}</div>`}`;
 }

@@ -6,6 +6,7 @@ import { useData } from "/desk/data.js";
 import { hasMoved, understand } from "/desk/kinds.js";
 import { Problem, short } from "/desk/parts.js";
 import { go } from "/desk/route.js";
+import { birthday } from "/desk/when.js";
 import { has, money, say } from "/desk/words.js";
 
 /** So many are offered; whoever looks for others types one letter more. */
@@ -28,9 +29,13 @@ const PHONE_DIGITS = 4;
 
 /** Says that a part of a phone number is too short; nothing of any other text. */
 export function tooShort(text) {
-  const digits = /^[\p{Nd}\s+()./-]+$/u.test(text) ? text.replace(/\P{Nd}/gu, "").replace(/^0+/, "").length : 0;
+  const digits = /^[\p{Nd}\s+()./-]+$/u.test(text) ? text.replace(/\P{Nd}/gu, "").length : 0;
   return digits > 0 && digits < PHONE_DIGITS && say("few-digits");
 }
+
+/** What tells a customer from others of the same name. */
+export const apart = ({ phone, number, details = {}, closed }) =>
+  [phone ?? details.phone ?? details.email, details.born && say("born-in", { born: birthday(details.born) }), details.address, number, closed && say("closed")].filter(Boolean).join(" · ");
 
 /** Digits of the number of what was moved online or by the staff; payments by phones have twice as many. */
 const MOVED = 32;
@@ -111,7 +116,7 @@ export function Find({ id, label, hint, pick, submit }) {
   const summary = isNobody ? say("nobody-found", { text: wanted }) : say(submit && last.current?.next ? "found-more" : "found", { count });
   const offer = (it) => html`<button type="button" key=${it.account} onClick=${() => choose(it)}>
     <span>${it.name}</span><span class="sum">${money(it.balance_minor, it.currency)}</span>
-    <span class="soft small">${[it.phone, short(it.account), it.closed && say("closed")].filter(Boolean).join(" · ")}</span></button>`;
+    <span class="soft small">${apart(it)}</span></button>`;
   const offerMoved = (it) => html`<button type="button" key=${it.place[1]} onClick=${() => show(it)}>
     <span>${it.what}</span><span class="sum">${it.sum}</span>
     <span class="soft small">${[it.slip, it.whom, short(it.place[1])].filter(Boolean).join(" · ")}</span></button>`;
@@ -119,7 +124,7 @@ export function Find({ id, label, hint, pick, submit }) {
     <input id=${id} ref=${field} type="search" autocomplete="off" spellcheck="false" aria-label=${label} placeholder=${hint ?? label} value=${text}
       onFocus=${({ target }) => { target.select(); setOpen(true); }} onInput=${(it) => { setText(it.target.value); setOpen(true); }} onKeyDown=${send} />
     ${isOpen && wanted && html`<div class="found" ref=${list}>
-      <p class="soft small" role="status">${summary} ${tooShort(wanted)}</p><${Problem} text=${asked.problem?.message} />
+      <p class="soft small" role="status">${summary} ${tooShort(wanted)} ${isNobody && /^(\d ?){12}$/.test(wanted) && say("number-mistyped")}</p><${Problem} text=${asked.problem?.message} />
       ${found.map(offer)}${moved.map(offerMoved)}
     </div>`}
   </div>`;

@@ -8,15 +8,16 @@ const KEYS = ["author", "sealing_key"];
 
 export const FORMS = {
   __proto__: null,
-  "accounts-fund": CASH, withdraw: CASH, transfer: ["to", ...MOVES], recover: MOVES, write_off: MOVES,
+  "accounts-fund": CASH, withdraw: CASH, "accounts-correct": ["corrected_minor", "memo"], tills: ["currency", "float_minor"], transfer: ["to", ...MOVES, "memo"], recover: MOVES, write_off: MOVES,
   provision: ["currency", ...MOVES], take_back: ["currency", ...MOVES], pay_out: ["account", ...MOVES],
   accounts: ["name", "currency"], "accounts-name": ["name"], "accounts-close": [],
-  "accounts-links": ["other"], "accounts-export": [],
+  "accounts-links": ["other"], "accounts-export": [], "accounts-merge": ["other"], "accounts-erase": [], "accounts-pause": [], "accounts-resume": [],
+  "accounts-village": ["box", "payments", "days"], "switches-off": ["way", "group", "notice"], "switches-on": [],
   grants: ["limit_minor", "cap_minor", "guarantee_minor", "expires_s", "claim_s", "credit", "bearer"], limits: ["limit_minor", "show_name"], "devices-label": ["label"], freezes: ["reason"],
   invitations: ["name", "currency", ...INVITED], "invitations-withdraw": [], "invitations-confirm": ["digits"],
   "days-close": [], clearings: [], settle_window: ["currency", ...MOVES], receive_window: ["currency", ...MOVES], resume: ["lost"],
   staff: ["login", "name", "role"], "staff-link": [], "staff-end": [],
-  holders: ["phone", "tier", "same_person"], "holders-approve": ["tier"], "holders-decline": [], "holders-link": [], "holders-tier": ["tier"], "holders-end": [],
+  holders: ["phone", "email", "tier", "same_person"], "holders-approve": ["tier"], "holders-decline": [], "holders-link": [], "holders-tier": ["tier"], "holders-end": [],
   "holders-release": [], "holders-admit": [], "holders-guard": ["phone"], "holders-unguard": [], "accounts-check": [], "accounts-uncheck": [],
 };
 
@@ -29,5 +30,8 @@ export const fieldsOf = (kind, given) => {
   return isForNew(kind, given) ? [...KEYS, ...FORMS[kind]] : FORMS[kind];
 };
 
-/** Money that moves, and accounts that are opened, have a number under which that happens once. */
-export const refers = (kind) => FORMS[kind]?.includes("amount_minor") || kind === "accounts";
+/** What somebody may well mean twice within a minute. */
+const AGAIN = ["accounts", "accounts-correct", "accounts-pause", "accounts-resume", "accounts-check", "accounts-uncheck", "tills", "switches-off", "switches-on"];
+
+/** Those, and money that moves, have a number under which they happen once. */
+export const refers = (kind) => FORMS[kind]?.includes("amount_minor") || AGAIN.includes(kind);

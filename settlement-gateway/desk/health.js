@@ -4,6 +4,7 @@ import { html } from "/page/vendor/preact.js";
 import { at, to } from "/desk/address.js";
 import { useData } from "/desk/data.js";
 import { Facts, Moment, Offer, Problem, given } from "/desk/parts.js";
+import { onlyReads } from "/desk/role.js";
 import { now } from "/desk/when.js";
 import { has, money, number, say } from "/desk/words.js";
 
@@ -39,7 +40,7 @@ export function Health({ currency }) {
 function Guarantees({ pool: { exposure_minor: exposure, pool_minor: pool }, currency }) {
   const isCovered = exposure <= pool;
   const text = say(isCovered ? "guarantees" : "guarantees-uncovered", { exposure: money(exposure, currency), pool: money(pool, currency) });
-  return html`<p class=${isCovered ? "" : "wrong"}>${text} <a href=${to(["do", "provision"], { currency })}>${say("fill-pool")}</a></p>`;
+  return html`<p class=${isCovered ? "" : "wrong"}>${text} ${!onlyReads() && html`<a href=${to(["do", "provision"], { currency })}>${say("fill-pool")}</a>`}</p>`;
 }
 
 /** What phones may still promise where nobody can ask the bank. */

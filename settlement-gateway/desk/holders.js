@@ -3,6 +3,7 @@
 import { html } from "/page/vendor/preact.js";
 import { at, to } from "/desk/address.js";
 import { Alike } from "/desk/alike.js";
+import { Both } from "/desk/both.js";
 import { useData } from "/desk/data.js";
 import { useSettled } from "/desk/find.js";
 import { GuardianOf, bounded } from "/desk/guardians.js";
@@ -32,6 +33,7 @@ function Guardian({ phone = "" }) {
 /** Warns beside a form or a deed: of somebody whose name or number is much like another's, and of a guardian who allows less. */
 export function Doubts({ kind, parts, owner }) {
   const applicant = useApplicant(parts.holder);
+  if (kind === "accounts-merge") return html`<${Both} stays=${parts.account} goes=${parts.other?.account ?? parts.other} />`;
   if (kind === "holders-guard") return html`<${Guardian} phone=${parts.phone} />`;
   if (kind === "limits" || kind === "invitations") return owner && html`<${GuardianOf} owner=${owner} />`;
   if (kind === "holders") return owner && html`<${Alike} phone=${parts.phone} self=${[owner.account]} />`;
@@ -63,14 +65,15 @@ export function GuardianDeeds({ owner }) {
 /** Whether a customer logs in online, and what can be done about it. */
 export function Login({ owner }) {
   const login = useLogin(owner);
+  const known = useData(at(["accounts", owner.account, "details"])).data;
   if (!login) return html`<li class="card"><h2>${say("online")}</h2><p class="soft">${say("loading")}</p></li>`;
   const { holder, phone, tier, state, pays_from: paysFrom } = login;
   const offer = (kind, about) => html`<${Offer} kind=${kind} holder=${holder} ...${about} />`;
   return html`<li class="card"><h2>${say("online")}</h2>
     <p>${say(`online-${state ?? "none"}`)}</p>
-    ${holder && html`<${Facts} of=${[[say("field-phone"), phone ?? say("phone-unknown")], [say("field-tier"), say(`tier-${tier}`)],
+    ${holder && html`<${Facts} of=${[[say("field-phone"), phone || say("phone-unknown")], [say("field-tier"), say(`tier-${tier}`)],
       [say("pays-from"), paysFrom && html`<${Moment} at=${paysFrom} />`]]} />`}
-    ${!holder && !owner.closed && html`<p class="buttons"><${Offer} kind="holders" account=${owner.account} /></p>`}
+    ${!holder && !owner.closed && html`<p class="buttons"><${Offer} kind="holders" account=${owner.account} phone=${known?.phone} email=${known?.email} /></p>`}
     ${state === "active" && html`<p class="buttons">${offer("holders-link")}${offer("holders-tier", { tier })}${offer("holders-end")}${login.accounts?.length > 1 && offer("holders-release", { account: owner.account })}
       ${paysFrom && offer("holders-admit")}</p>`}
   </li>`;

@@ -7,7 +7,7 @@ import { logIn, Offer } from "/desk/passkeys.js";
 import { say } from "/desk/words.js";
 
 /** Shorter ones are refused. */
-const PASSWORD_MIN = 10;
+export const PASSWORD_MIN = 10;
 
 /** A form that asks the gateway once at a time, and goes in with what it answers; so does what is `below` it. */
 function Door({ title, why, button, send, inside, children, below = () => null }) {
@@ -36,7 +36,7 @@ function Door({ title, why, button, send, inside, children, below = () => null }
     <form ref=${form} onSubmit=${submit}>${children}<${Problem} text=${problem} /><button class="do" aria-disabled=${isBusy}>${button}</button>${below(go)}</form></main>`;
 }
 
-function Password({ kind, value, change, hint }) {
+export function Password({ kind, value, change, hint }) {
   const [isShown, show] = useState(false);
   return html`<label>${say(kind)}<input type=${isShown ? "text" : "password"} autocomplete=${kind} required minlength=${kind === "new-password" ? PASSWORD_MIN : undefined}
       value=${value} onInput=${(it) => change(it.target.value)} />${hint && html`<span class="soft small">${hint}</span>`}</label>

@@ -20,8 +20,8 @@ export function useOwner({ account, author, holder }, every) {
 export const deviceName = (author, owner) => owner?.labels?.[author] || say("device-number", { number: short(author) });
 
 /** A customer's name, as a link to the page about them. */
-export function Customer({ account, author }) {
+export function Customer({ account, author, numbered }) {
   const { data: owner } = useOwner({ account, author });
   if (!owner) return html`<span class="soft">${short(account ?? author)}</span>`;
-  return html`<a href=${to(["customers", owner.account])}>${owner.name}</a>`;
+  return html`<a href=${to(["customers", owner.account])}>${owner.name}</a>${numbered && html` <span class="soft sum">${owner.number}</span>`}`;
 }

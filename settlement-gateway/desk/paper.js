@@ -2,8 +2,9 @@
 
 import { html, useMemo } from "/page/vendor/preact.js";
 import encodeQR from "/page/vendor/qr.js";
-import { Exact } from "/desk/parts.js";
-import { clock, longDay } from "/desk/when.js";
+import { Exact, Print } from "/desk/parts.js";
+import { LANGUAGES, fill } from "/page/languages.js";
+import { whoIsHere } from "/desk/role.js";
 import { onPhones, say } from "/desk/words.js";
 
 function Code({ text, name }) {
@@ -19,26 +20,30 @@ function Code({ text, name }) {
 const steps = () => onPhones("paper-1").map(({ language }, at) =>
   html`<ol lang=${language}>${[1, 2, 3].map((step) => html`<li>${onPhones(`paper-${step}`)[at].text}</li>`)}</ol>`);
 const inAll = (name) => onPhones(name).map(({ language, text }) => html`<p lang=${language}>${text}</p>`);
+const until = (at) => onPhones("good-until").map(({ language, text }) => {
+  const time = new Date(at * 1000).toLocaleString(LANGUAGES[language].locale, { timeZone: whoIsHere().time_zone, dateStyle: "full", timeStyle: "short" });
+  return html`<p lang=${language}><b>${fill(text, { time })}</b></p>`;
+});
 
 /** The link by which a customer chooses a password, for whoever stands at the counter. */
 export function LinkPaper({ name, bank, ends, url }) {
-  return html`<p>${say("holder-link-how")}</p><p class="buttons"><button onClick=${() => print()}>${say("print-paper")}</button></p>
+  return html`<p>${say("holder-link-how")}</p><p class="buttons"><${Print} text=${say("print-paper")} /></p>
     <article class="paper">
       <h2>${name}</h2><p>${bank}</p>
       <${Code} text=${url} name=${say("paper-code")} />
       ${inAll("paper-password")}
-      <p><b>${say("paper-until", { time: `${longDay(ends)}, ${clock(ends)}` })}</b></p>
+      ${until(ends)}
       <p class="small"><${Exact} text=${url} copies /></p>
     </article>`;
 }
 
 export function Paper({ invitation, bank, url }) {
-  return html`<p class="buttons"><button class="do" onClick=${() => print()}>${say("print-paper")}</button></p>
+  return html`<p class="buttons"><${Print} main text=${say("print-paper")} /></p>
     <article class="paper">
       <h2>${invitation.name}</h2><p>${bank}</p>
       <${Code} text=${url} name=${say("paper-code")} />
       ${steps()}
-      <p><b>${say("paper-until", { time: `${longDay(invitation.expires)}, ${clock(invitation.expires)}` })}</b></p>
+      ${until(invitation.expires)}
       ${inAll("paper-keep")}
       <p class="small"><${Exact} text=${url} /></p>
     </article>`;

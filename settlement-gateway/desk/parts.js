@@ -2,6 +2,7 @@
 
 import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { to } from "/desk/address.js";
+import { onlyReads } from "/desk/role.js";
 import { clock, longDay, moment } from "/desk/when.js";
 import { money, say, sentence, zerosInWords } from "/desk/words.js";
 
@@ -50,10 +51,13 @@ export function Exact({ text, copies }) {
 export const short = (id) => `${id.replace(/^\d+-/, "").slice(0, 8)}…`;
 
 /** A link that looks like what it leads to: something to do. */
-export const Do = ({ href, main, children }) => html`<a class="button ${main ? "do" : ""}" href=${href}>${children}</a>`;
+export const Do = ({ href, main, children }) => !(onlyReads() && href.startsWith("#/do/")) && html`<a class="button ${main ? "do" : ""}" href=${href}>${children}</a>`;
 
 /** A deed that can be done, by its kind, with what it is about. */
 export const Offer = ({ kind, main, ...about }) => html`<${Do} main=${main} href=${to(["do", kind], about)}>${say(`deed-${kind}`)}</${Do}>`;
+
+/** Prints the page, or the paper on it. */
+export const Print = ({ text, main }) => html`<button type="button" class=${main ? "do" : ""} onClick=${() => print()}>${text}</button>`;
 
 /** Parts of one subject, each with an address of its own. */
 export const Tabs = ({ label, tabs }) => html`<nav class="tabs" aria-label=${label}>

@@ -38,8 +38,8 @@ export function Payments({ owner, place }) {
   const { minor, wrong } = read(amount, currency);
   const times = day && { from: begins(day), to: begins(addDays(day, 1)) - 1 };
   const asked = useData(wrong ? null : at(["accounts", account, "payments"], { amount_minor: minor, ...times, before, limit: LIMIT }), EVERY_MS);
-  const whom = ({ direction, other, other_name: name, kind }) => html`<span class="soft">${say(`way-${direction}`)}</span> ${name ?? say(other ? "other-bank" : "not-known-yet")}
-    ${kind === "refund" && html` <span class="soft">· ${say("refund")}</span>`}`;
+  const whom = ({ direction, other, other_name: name, kind, by_bank: byBank }) => html`<span class="soft">${say(`way-${direction}`)}</span> ${name ?? say(other ? "other-bank" : "not-known-yet")}
+    ${kind === "refund" && html` <span class="soft">· ${say("refund")}</span>`}${byBank && html` <span class="soft">· ${say("line-by-bank")}</span>`}`;
   const columns = [
     { name: say("when"), show: (it) => html`<${Moment} at=${it.at} />` },
     { name: say("with-whom"), kind: "main", show: whom },

@@ -4,6 +4,7 @@ import { html, useState } from "/page/vendor/preact.js";
 import { at, to } from "/desk/address.js";
 import { useData } from "/desk/data.js";
 import { deedName } from "/desk/facts.js";
+import { apart } from "/desk/find.js";
 import { understand } from "/desk/kinds.js";
 import { Facts, Moment } from "/desk/parts.js";
 import { money, say } from "/desk/words.js";
@@ -27,15 +28,16 @@ export const holdings = (owner) => [
 export function Purse({ owner, last, device }) {
   // Where they would push the form off the screen, they are a tap away.
   const [isWide] = useState(() => matchMedia("(min-width: 64rem)").matches);
+  const details = useData(at(["accounts", owner.account, "details"])).data;
   const line = (deed) => {
     const { kind, parts } = understand(deed);
-    const minor = parts.amount_minor ?? parts.limit_minor;
+    const minor = parts.amount_minor ?? parts.corrected_minor ?? parts.limit_minor;
     return html`<li><a href=${to(["deeds", deed.id])}>${deedName(kind, deed.path)}</a> <span class="sum">${minor !== undefined && money(minor, owner.currency)}</span>
       <span class="soft small"><${Moment} at=${deed.at} /> · ${say(`state-${deed.state}`)}</span></li>`;
   };
   const limit = device?.standing && money(device.standing.limit_minor, owner.currency);
   return html`<aside class="card purse" aria-label=${owner.name}>
-    <h2><a href=${to(["customers", owner.account])}>${owner.name}</a></h2><${Facts} of=${[...holdings(owner), [say("limit-now"), limit]]} />
+    <h2><a href=${to(["customers", owner.account])}>${owner.name}</a></h2><p class="soft small">${apart({ ...owner, details })}</p><${Facts} of=${[...holdings(owner), [say("limit-now"), limit]]} />
     ${last.length > 0 && html`<details open=${isWide}><summary>${say("last-deeds")}</summary><ul class="lines">${last.slice(0, SHOWN).map(line)}</ul></details>`}
   </aside>`;
 }

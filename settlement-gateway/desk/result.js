@@ -4,7 +4,7 @@ import { html, useEffect, useRef, useState } from "/page/vendor/preact.js";
 import { at, to } from "/desk/address.js";
 import { ask } from "/desk/api.js";
 import { Cleared, SaveFor } from "/desk/clearings.js";
-import { forget } from "/desk/data.js";
+import { forget, useData } from "/desk/data.js";
 import { Parts } from "/desk/facts.js";
 import { Holds, useLimited } from "/desk/guardians.js";
 import { Handed } from "/desk/handed.js";
@@ -12,8 +12,16 @@ import { understand } from "/desk/kinds.js";
 import { useOwner } from "/desk/owner.js";
 import { LinkPaper, Paper } from "/desk/paper.js";
 import { Do, Exact, Problem } from "/desk/parts.js";
+import { CASH, Receipt } from "/desk/receipt.js";
+import { whoIsHere } from "/desk/role.js";
 import { SaveAccounts } from "/desk/save-file.js";
 import { money, say } from "/desk/words.js";
+
+/** Somebody waits at the counter for the colleague, milliseconds. */
+const WAITS_MS = 3_000;
+
+/** What nobody does twice in a row. */
+const ONCE = ["tills", "accounts-correct", "accounts-merge", "accounts-erase", "accounts-pause", "accounts-resume", "accounts-close", "switches-on"];
 
 const MARKS = { done: "✓", waits: "◔", refused: "✕", declined: "✕", unclear: "?" };
 
@@ -40,11 +48,29 @@ export function Again({ deed, changed }) {
   return html`<${Problem} text=${problem} /><p><button class="do" aria-disabled=${isBusy} onClick=${repeat}>${say("end-it")}</button></p>`;
 }
 
-/** What the answer of a deed has to be handed over: a paper for a guest, a link for a colleague. */
+/** Whoever asked has seen what a colleague decided. A paper stays until it was handed over. */
+function Seen({ deed }) {
+  const hasPaper = Boolean(deed.answer?.url);
+  const see = () => ask(at(["deeds", deed.id, "seen"]), {}).then(forget, () => null);
+  useEffect(() => { if (!hasPaper) see(); }, []);
+  return hasPaper && html`<p class="buttons"><button onClick=${see}>${say("handed-over")}</button><span class="soft small">${say("handed-over-why")}</span></p>`;
+}
+
+/** The customer waits at the desk of whoever asked. */
 export function Answer({ deed }) {
+  if (deed.answer?.url && deed.by !== whoIsHere().login && !deed.path.startsWith("/v1/staff")) {
+    return html`<p>${say("paper-theirs", { name: deed.by_name })}</p><details><summary>${say("paper-here")}</summary><${Handover} deed=${deed} /></details>`;
+  }
+  return html`<${Handover} deed=${deed} />${deed.unseen && html`<${Seen} deed=${deed} />`}`;
+}
+
+/** What the answer of a deed has to be handed over: a paper for a guest, a link for a colleague. */
+function Handover({ deed }) {
   const { data: owner } = useOwner({ account: deed.answer?.holder });
   const { url, bank } = deed.answer ?? {};
   const { kind, parts } = understand(deed);
+  if (deed.state === "done" && (kind in CASH || kind === "accounts-correct")) return html`<${Receipt} id=${parts.of ?? deed.id} clerk=${deed.by && deed.by_name} />`;
+  if (deed.state === "done" && kind.startsWith("tills")) return html`<p class="buttons"><${Do} main href=${to(["tills", deed.answer.till])}>${say("the-till")}</${Do}></p>`;
   if (kind.startsWith("clearings") && deed.state === "done") {
     return html`<${Cleared} clearings=${deed.answer.clearings} />${kind === "clearings" && html`<p class="buttons"><${SaveFor} main bank=${parts.bank} /></p>`}`;
   }
@@ -59,7 +85,8 @@ export function Answer({ deed }) {
   return html`<p>${say("staff-link-how")}</p><p><${Exact} text=${url} copies /></p>`;
 }
 
-export function Result({ deed, changed, again }) {
+export function Result({ deed: first, changed, again }) {
+  const deed = useData(first.state === "waits" ? at(["deeds", first.id]) : null, WAITS_MS).data ?? first;
   const { kind, parts } = understand(deed);
   const outcome = useRef();
   // The form is gone: whoever uses the keyboard or a screen reader goes on here.
@@ -73,6 +100,9 @@ export function Result({ deed, changed, again }) {
       <p class="seal ${isBound ? "bound" : deed.state}" aria-hidden="true">${isBound ? "!" : MARKS[deed.state]}</p>
       <div><h2 ref=${outcome} tabindex="-1">${say(isBound ? "result-bound" : `result-${deed.state}`)}</h2>${limited && html`<${Holds} device=${limited} />`}
         <${Parts} kind=${kind} parts=${{ account: owner?.account, ...parts }} owner=${owner} usual=${deed.currency} /><p class="soft">${deed.reason}</p>
+        ${deed.state === "waits" && html`<p>${say("waits-here")}</p>`}
+        ${deed.second_name && html`<p>${say(deed.state === "declined" ? "declined-by" : "agreed-by", { name: deed.second_name })}${deed.second_reason && `: ${deed.second_reason}`}</p>`}
+        ${deed.state === "refused" && html`<${Problem} text=${deed.problem?.detail} />`}
         ${owner && deed.state === "done" && html`<p>${say("balance-now")} <b class="sum">${money(owner.balance_minor, owner.currency)}</b></p>`}</div>
     </section>
     ${deed.state === "unclear" && html`<${Again} deed=${deed} changed=${changed} />`}
@@ -81,7 +111,8 @@ export function Result({ deed, changed, again }) {
       ${kind === "freezes" && owner && html`<${Do} main href=${to(["do", "invitations"], { account: owner.account })}>${say("new-phone")}</${Do}>`}
       ${owner && html`<${Do} href=${to(["customers", owner.account])}>${owner.name}</${Do}>`}
       <${Do} href=${to(["deeds", deed.id])}>${say("the-deed")}</${Do}>
+      ${kind.startsWith("switches") && html`<${Do} href=${to(["switches"])}>${say("screen-switches")}</${Do}>`}
       ${isApplication && html`<${Do} href=${to(["applications"])}>${say("screen-applications")}</${Do}>`}
-      ${again && !isApplication && html`<button onClick=${again}>${say("one-more")}</button>`}
+      ${again && !ONCE.includes(kind) && !isApplication && html`<button onClick=${again}>${say("one-more")}</button>`}
     </p>`;
 }

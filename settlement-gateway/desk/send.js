@@ -7,6 +7,7 @@ import { forget } from "/desk/data.js";
 import { Press } from "/desk/filter.js";
 import { Do, Problem } from "/desk/parts.js";
 import { Reason } from "/desk/reason.js";
+import { onlyReads } from "/desk/role.js";
 import { decimals, money, say } from "/desk/words.js";
 import { useSending } from "/login/drafts.js";
 
@@ -33,7 +34,7 @@ function useWaits(request) {
  * they are typed; `write` gives all of them, or nothing when a field is wrong. `sums` are those that were typed. What becomes of the deed
  * `done` hears, unless it was refused: then it is mended here.
  */
-export function Sending({ kind, draft, asks, write = () => asks, done, me, sums = {}, currency = "INR", children }) {
+export function Sending({ kind, reasons = kind, draft, asks, write = () => asks, done, me, sums = {}, currency = "INR", children }) {
   const [typed, type, clear] = draft;
   const [problem, setProblem] = useState("");
   const [wrong, setWrong] = useState("");
@@ -61,12 +62,13 @@ export function Sending({ kind, draft, asks, write = () => asks, done, me, sums 
     setProblem("");
     send(compose, hear);
   };
-  const sum = sums.amount_minor ?? sums.limit_minor;
-  const button = isBusy ? say("loading") : isUnclear ? say("ask-again") : say(`do-${kind}`, { sum: sum ? money(sum, currency) : "" });
+  if (onlyReads()) return html`<p class="note">${say("only-reads")}</p>`;
+  const sum = sums.amount_minor || sums.limit_minor || sums.corrected_minor;
+  const button = isBusy ? say("loading") : isUnclear ? say("ask-again") : say(`do-${kind}`, { sum: typeof sum === "number" ? money(sum, currency) : "" });
   // The buttons stay where they are when the gateway has judged.
   return html`<form onSubmit=${submit} noValidate>
     <fieldset class="plain" disabled=${Boolean(typed.sent)}>${children}
-      <${Reason} kind=${kind} value=${typed.why} wrong=${wrong} change=${(why) => type({ why })} /></fieldset>
+      <${Reason} kind=${reasons} value=${typed.why} wrong=${wrong} change=${(why) => type({ why })} /></fieldset>
     <${Problem} text=${[problem, refused?.message, isUnclear && say("no-answer-yet")].filter(Boolean).join(" ")} />
     <p class="buttons"><button class="do">${button}</button>
       ${isUnclear && html`<${Do} href=${to(["deeds"], { by: me.login })}>${say("own-deeds")}</${Do}><${Press} act=${() => type({ sent: undefined })}>${say("change-it")}</${Press}>`}</p>

@@ -22,7 +22,10 @@ export function useTwin({ slip = "", account, minor, self }) {
   const number = slip.trim();
   const asked = useData(NUMBER.test(number) ? at(["deeds"], { slip: number }) : null).data?.deeds ?? [];
   const isTwin = (it) => it.at > now() - ANEW_S || (it.account === account && it.body.amount_minor === minor);
-  return asked.filter((it) => it.id !== self && hasMoved(it)).find(isTwin);
+  const twin = asked.filter((it) => it.id !== self && hasMoved(it)).find(isTwin);
+  // What was corrected to nothing is booked anew, for the right customer.
+  const cash = useData(twin?.state === "done" ? at(["cash", twin.id]) : null).data;
+  return cash?.amount_minor === 0 ? undefined : twin;
 }
 
 /** Names the earlier deed. */

@@ -19,7 +19,7 @@ const [MONTHS, YEARS] = [24, 5];
 const LINES_MAX = 1000;
 
 /** Months and years that end today, newest first. */
-function periods() {
+export function periods() {
   const [year, at] = today().split("-").map(Number);
   const months = Array.from({ length: MONTHS }, (_, back) => new Date(Date.UTC(year, at - 1 - back)).toISOString().slice(0, 7));
   return { months, years: Array.from({ length: YEARS }, (_, back) => String(year - back)) };
@@ -71,15 +71,15 @@ export function Statement({ owner, place }) {
 function Sheet({ sheet: { currency, opening_minor: opening, closing_minor: closing, lines, days } }) {
   const sum = (minor) => money(minor, currency);
   const total = (of) => days.reduce((all, day) => all + day[of], 0);
-  const what = ({ kind, other, memo, slip, change_minor: minor }) => html`<span class="soft">${say(`line-${kind}-${minor < 0 ? "out" : "in"}`)}</span> ${[kind !== "counter" && other, memo, slip && say("slip-number", { slip })].filter(Boolean).join(" · ")}`;
+  const what = ({ kind, other, memo, slip, by_bank: byBank, change_minor: minor }) => html`<span class="soft">${say(byBank ? "line-by-bank" : `line-${kind}-${minor < 0 ? "out" : "in"}`)}</span> ${[kind !== "counter" && other, memo, slip && say("slip-number", { slip })].filter(Boolean).join(" · ")}`;
   const lineColumns = [
-    { name: say("when"), show: (it) => `${shortDay(it.date)}, ${it.time.slice(0, 5)}` },
+    { name: say("when"), show: (it) => `${shortDay(it.date)}, ${it.time.slice(0, 5)}`, by: (it) => `${it.date} ${it.time}` },
     { name: say("what"), kind: "main", show: what },
     { name: say("moved"), kind: "sum", show: (it) => change(it.change_minor, currency) },
     { name: say("balance"), kind: "sum", show: (it) => sum(it.balance_minor) },
   ];
   const dayColumns = [
-    { name: say("day"), kind: "main", show: (it) => shortDay(it.date) },
+    { name: say("day"), kind: "main", show: (it) => shortDay(it.date), by: (it) => it.date },
     { name: say("in"), kind: "sum", show: (it) => sum(it.in_minor) },
     { name: say("out"), kind: "sum", show: (it) => sum(it.out_minor) },
     { name: say("balance"), kind: "sum", show: (it) => sum(it.balance_minor) },

@@ -2,14 +2,26 @@
 
 import { at, to } from "/desk/address.js";
 import { useData } from "/desk/data.js";
-import { now } from "/desk/when.js";
+import { dateOf, now, today } from "/desk/when.js";
 
-const EVERY_MS = 10_000;
+const [EVERY_MS, TILLS_MS] = [10_000, 600_000];
 /** Longer lists are worked off from their beginning. */
 const MOST = 100;
 
+/** A deed that has waited for so long is everybody's task, seconds. */
+const OLD_S = 86_400;
+
+/** How far bank time is behind this browser's clock, seconds. */
+let behind = 0;
+
+/** What ends claims. After a stop it catches up slowly: payees get their time. */
+export const bankTime = () => now() - behind;
+
 /** Whether a review can be closed: nobody may claim any more. */
-export const isDue = (review) => !review.closed && review.claim_until && review.claim_until < now();
+export const isDue = (review) => !review.closed && review.claim_until && review.claim_until < bankTime();
+
+/** For how many whole days a deed has waited. */
+export const daysOld = ({ state, at }) => (state === "waits" ? Math.floor((now() - at) / OLD_S) : 0);
 
 /** Whether a customer asks for another limit. */
 export const asks = ({ asked_minor: asked, frozen }) => typeof asked === "number" && !frozen;
@@ -26,7 +38,16 @@ export function useTasks(me) {
   const limits = useData(at(["limits"], { limit: MOST }), EVERY_MS);
   const reviews = useData(at(["cases"]), EVERY_MS);
   const closed = useData(at(["closed-accounts"]), EVERY_MS).data?.accounts;
-  return [
+  const unseen = useData(at(["deeds"], { unseen: true }), EVERY_MS).data?.deeds;
+  const calls = useData(at(["calls"]), EVERY_MS).data?.calls;
+  const tills = useData(at(["tills"], { by: me.login }), TILLS_MS).data?.tills;
+  const status = useData(at(["status"]), EVERY_MS);
+  if (status.data) behind = status.at / 1000 - status.data.bank_time;
+  const tasks = [
+    { name: "unseen", screen: "deeds", href: unseen?.length === 1 ? to(["deeds", unseen[0].id]) : to(["deeds"], { unseen: true }), count: unseen?.length },
+    { name: "old", href: to(["deeds"], { state: "waits" }), count: deeds.data?.deeds.filter(daysOld).length },
+    { name: "calls", screen: "calls", href: to(["calls"]), count: calls?.filter((it) => it.answer_by <= today()).length },
+    { name: "till", screen: "tills", href: to(["tills"]), count: tills?.filter((it) => dateOf(it.opened) < today()).length },
     { name: "applications", screen: "applications", href: to(["applications"]), count: holders.data?.holders.length },
     { name: "guests", screen: "invitations", href: to(["invitations"]), count: guests.data?.invitations.filter(isGuest).length },
     { name: "deeds", screen: "deeds", href: to(["deeds"], { state: "waits" }), count: deeds.data?.deeds.filter((it) => it.yours).length },
@@ -35,4 +56,5 @@ export function useTasks(me) {
     { name: "reviews", screen: "reviews", href: to(["reviews"]), count: reviews.data?.cases.filter(isDue).length },
     { name: "closed", screen: "customers", href: to(["customers", closed?.[0]?.account ?? ""]), count: closed?.length },
   ];
+  return me.role === "auditor" ? [] : tasks;
 }

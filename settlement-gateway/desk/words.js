@@ -22,6 +22,9 @@ export async function speak() {
 /** What customers read under that name, on their phones or on paper, in each of their languages. */
 export const onPhones = (name) => phones.filter(({ words }) => name in words).map(({ language, words }) => ({ language, text: words[name] }));
 
+/** The same on one line. */
+export const inAll = (name, parts) => onPhones(name).map(({ text }) => fill(text, parts)).join(" · ");
+
 /** Whether there is a text for it. */
 export const has = (name) => name in words;
 

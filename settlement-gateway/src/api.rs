@@ -48,6 +48,7 @@ pub(crate) fn router(shared: Arc<Service>) -> Router {
         .get("/v1/accounts/{id}/statements/{file}", "A statement, as a file.", statements::file)
         .get("/v1/backup", "The books and the register, as a file to keep.", backup::backup)
         .post("/v1/logins/end", "Log out.", logins::log_out)
+        .post("/v1/me/password", "Change one's own password.", logins::change_password)
         .get("/v1/passkeys", "Own passkeys.", passkeys::list::<Service>)
         .post("/v1/passkeys", "Add a passkey.", passkeys::add::<Service>)
         .post("/v1/passkeys/challenge", "Ask for a new passkey.", passkeys::ask_new::<Service>)
@@ -63,6 +64,11 @@ pub(crate) fn router(shared: Arc<Service>) -> Router {
         .post("/v1/logins/passkey", "Log in by a passkey.", logins::by_passkey)
         .post("/v1/logins/passkey/challenge", "Ask for a passkey.", passkeys::ask::<Service>)
         .post("/v1/passwords", "Choose a password by a one-time link.", logins::choose)
+        .post(
+            "/v1/crashes/reports",
+            "Say that a page was opened, or broke.",
+            crate::pages::report::<Service>,
+        )
         .behind(|all| {
             let all = all.layer(DefaultBodyLimit::max(JSON_BYTES_MAX));
             all.route_layer(middleware::from_fn(guard::read_whole))
@@ -81,9 +87,9 @@ pub(crate) fn router(shared: Arc<Service>) -> Router {
         .merge(health)
         .finish::<wire::Problem>("The gateway of a bank", ABOUT)
         .merge(desk::files::routes())
-        .fallback(|| async { Problem::not_found("no such resource: docs/operators.md lists them") })
+        .fallback(|| async { Problem::not_found("no such resource: docs/commands.md lists them") })
         .method_not_allowed_fallback(|| async {
-            let detail = "this resource is not used so: docs/operators.md says how";
+            let detail = "this resource is not used so: docs/commands.md says how";
             Problem::new(StatusCode::METHOD_NOT_ALLOWED, detail)
         })
         .layer(middleware::from_fn(guard::challenge))

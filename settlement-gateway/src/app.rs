@@ -551,6 +551,7 @@ impl Application {
         intakes.spawn(renewer.run());
         intakes.spawn(own::run(Arc::clone(&shared)));
         intakes.spawn(crate::service::holds::run(Arc::clone(&shared)));
+        intakes.spawn(crate::service::crashes::run(Arc::clone(&shared)));
         intakes.spawn(people::clear_board(Arc::clone(&shared)));
         let stopped = Arc::new(Notify::new());
         let operations = operations.map(|kept| {

@@ -1,6 +1,7 @@
 //! How a gateway runs: one struct, filled and checked at the edge (command line or test). Where the
 //! values come from is [`settings`]'s.
 
+pub mod postings;
 pub mod settings;
 
 use crate::keys::Access;
@@ -8,6 +9,7 @@ use crate::store::Place;
 use crate::zone::Zone;
 use hundi_node::daemon::Bluetooth;
 use hundi_node::home::Home;
+use postings::Column;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -72,6 +74,10 @@ pub struct Desk {
     pub zone: Zone,
     /// Above which sum two people decide, in major units of any currency.
     pub second_person_above: u64,
+    /// The same for a teller, if it is less.
+    pub teller_alone_up_to: Option<u64>,
+    /// The columns of the posting file.
+    pub posting_columns: Vec<Column>,
     /// For how long after approval a new customer is paid, and pays nothing online.
     pub first_payment_after_h: u32,
     /// The calling code of phone numbers that are written without one.
@@ -84,6 +90,8 @@ impl Default for Desk {
             url: None,
             zone: Zone::default(),
             second_person_above: 10_000,
+            teller_alone_up_to: None,
+            posting_columns: Column::USUAL.to_vec(),
             first_payment_after_h: 0,
             phone_country: 91,
         }

@@ -4,7 +4,7 @@ use crate::problem::{Problem, Whole, json};
 use crate::service::asker::Asker;
 use crate::service::command::{Call, Caller, Command, Takes};
 use crate::service::customer::{self, Me, key};
-use crate::service::{COMMANDS, Service, noted};
+use crate::service::{COMMANDS, Service, calls, noted};
 use crate::wire::deeds::REASON_HEADER;
 use axum::RequestExt;
 use axum::extract::{DefaultBodyLimit, FromRequest, Path, Request};
@@ -32,6 +32,9 @@ async fn of_staff(
     let is_noted = command.is_change && !command.is_direct && !call.by.is_staff();
     let reason = request.headers().get(REASON_HEADER).filter(|_| is_noted);
     let reason = reason.map(|said| String::from_utf8_lossy(said.as_bytes()).trim().to_owned());
+    // Nothing else tells who has stopped the bank's payments.
+    let reason =
+        reason.or((is_noted && command.path.starts_with("/v1/switches")).then(String::new));
     let came = came(command.takes, request).await?;
     match reason {
         Some(reason) => noted::answer(command, call, came, reason).await,
@@ -46,7 +49,12 @@ async fn of_customer(
 ) -> Result<Vec<u8>, Problem> {
     let key = request.headers().get(key::HEADER).map(|key| key.as_bytes());
     let number = command.keyed.map(|kind| kind.number(key, &call.by)).transpose()?;
-    command.answer(Call { number, ..call }, came(command.takes, request).await?).await
+    let (call, came) = (Call { number, ..call }, came(command.takes, request).await?);
+    if command.pays {
+        calls::attempt(command, call, came).await
+    } else {
+        command.answer(call, came).await
+    }
 }
 
 fn routes<S, By, F>(

@@ -23,6 +23,7 @@ mod monitor;
 mod names;
 pub mod newer;
 mod news;
+mod number;
 mod operations_file;
 mod own;
 mod pages;

@@ -1,5 +1,5 @@
-//! Names as somebody looks for them who has only heard them: with or without accents, by another spelling, or with one letter
-//! wrong.
+//! Names as somebody looks for them who has only heard them: with or without accents, by another spelling, in another
+//! script, or with one letter wrong.
 
 use unicode_normalization::UnicodeNormalization;
 
@@ -20,6 +20,9 @@ pub(crate) struct Sought {
 struct Heard {
     plain: String,
     sound: String,
+    /// Whether it is in Latin letters.
+    is_latin: bool,
+    consonants: String,
 }
 
 impl Sought {
@@ -40,8 +43,11 @@ impl Sought {
     pub(crate) fn is_like(&self, name: &str) -> bool {
         let name = plain(name);
         let words: Vec<&str> = words(&name).collect();
-        let is_in =
-            |word: &Heard| words.iter().any(|other| word.begins_like(other) && word.is_like(other));
+        let is_in = |word: &Heard| {
+            words.iter().any(|other| {
+                word.begins_like(other) && word.is_like(other) || word.is_in_another_script(other)
+            })
+        };
         let count = self.heard.len();
         let is_joined = |length: usize| {
             let mut parts = words.windows(length).filter(|part| self.joined.begins_like(part[0]));
@@ -56,7 +62,19 @@ impl Sought {
 
 impl Heard {
     fn new(word: &str) -> Self {
-        Self { plain: word.to_owned(), sound: sound(word) }
+        Self {
+            plain: word.to_owned(),
+            sound: sound(word),
+            is_latin: word.is_ascii(),
+            consonants: consonants(word),
+        }
+    }
+
+    /// लक्ष्मी is Lakshmi.
+    fn is_in_another_script(&self, other: &str) -> bool {
+        self.is_latin != other.is_ascii()
+            && self.consonants.len() > 1
+            && self.consonants == consonants(other)
     }
 
     /// Few words are looked at further.
@@ -118,6 +136,15 @@ fn sound(word: &str) -> String {
         }
     }
     heard
+}
+
+/// What scripts agree on in a word: those of India leave most vowels unwritten, and have one sign for m and n.
+fn consonants(word: &str) -> String {
+    let latin = any_ascii::any_ascii(word).to_ascii_lowercase();
+    let mut letters: Vec<char> = sound(&latin).replace('n', "m").chars().collect();
+    letters.retain(|letter| letter.is_ascii_alphabetic() && !"aeiou".contains(*letter));
+    letters.dedup();
+    letters.into_iter().collect()
 }
 
 /// One letter for those that sound the same wherever they stand.
@@ -188,6 +215,11 @@ mod tests {
             ("रवि", "रवी की चाय"),
             ("ईशा", "इशा"),
             ("Eesha", "Isha"),
+            ("Lakshmi Devi", "लक्ष्मी देवी"),
+            ("लक्ष्मी", "Laxmi"),
+            ("Rajarajeshwari", "राजराजेश्वरी"),
+            ("Sangita", "संगीता"),
+            ("kumar", "குமார்"),
             ("Fulan", "Phoolan"),
             ("de souza", "Maria D'Souza"),
             ("maria de souza", "Maria D’Souza"),
@@ -211,6 +243,7 @@ mod tests {
             ("-", "Asha"),
             ("", "Asha"),
             ("रवि", "राम"),
+            ("Ravi", "राम"),
         ] {
             assert!(!Sought::new(sought).is_like(name), "{sought} {name}");
         }

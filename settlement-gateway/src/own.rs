@@ -5,9 +5,10 @@
 //! follows from the rule and the last event that was read. So it does not matter which gateway is first, or where one stops.
 
 use crate::problem::Problem;
-use crate::register::{holders, notes, rules};
+use crate::register::{holders, notes, rules, switches};
 use crate::service::Service;
 use crate::wire::rules::{Rule, When};
+use crate::wire::switches::Way;
 use futures::StreamExt;
 use futures::stream;
 use hundi_journal::account::{Account, CustomerId};
@@ -121,10 +122,12 @@ async fn look(app: &Service) -> Result<(), Problem> {
     }
     // Only between open accounts that are still the same customer's.
     let allowed = app.registered(move |register| {
+        let mut off = switches::all(register)?;
+        off.retain(|it| it.way == Way::Rules);
         let mut allowed = Vec::with_capacity(moves.len());
         for (holder, (ends, input)) in moves {
             let held = holders::held(register, &holder)?;
-            let mut is_allowed = true;
+            let mut is_allowed = switches::of(register, off.clone(), &ends[0])?.is_empty();
             for end in ends {
                 is_allowed &= held.contains(&end) && notes::closed(register, &end)?.is_none();
             }

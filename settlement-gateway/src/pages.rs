@@ -1,13 +1,17 @@
 //! Pages that are part of the program: the desk, and the counter for customers.
 
-use crate::problem::Problem;
-use axum::Router;
-use axum::extract::Path;
+use crate::passkeys::Door;
+use crate::problem::{Body, Problem};
+use crate::wire::crashes::Report;
+use axum::extract::{Path, State};
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use axum::{Json, Router};
+use hundi_api::Done;
 use hundi_node::pages::{Page, kind};
 use include_dir::include_dir;
+use std::sync::Arc;
 
 pub(crate) static DESK: Page = Page(include_dir!("$CARGO_MANIFEST_DIR/desk"));
 pub(crate) static COUNTER: Page = Page(include_dir!("$CARGO_MANIFEST_DIR/counter"));
@@ -24,6 +28,15 @@ pub(crate) fn routes<S: Clone + Send + Sync + 'static>(at: &str, page: &'static 
 pub(crate) fn files<S: Clone + Send + Sync + 'static>(at: &str, page: &'static Page) -> Router<S> {
     let file = async move |Path(name): Path<String>| find(page, &name);
     Router::new().route(&format!("{at}/{{*name}}"), get(file))
+}
+
+/// Counts what a page says of itself, at either address.
+pub(crate) async fn report<D: Door>(
+    State(door): State<Arc<D>>,
+    Body(report): Body<Report>,
+) -> Json<Done> {
+    door.app().desk.crashes.count(report);
+    Json(Done {})
 }
 
 fn find(page: &'static Page, name: &str) -> Result<Response, Problem> {

@@ -6,12 +6,15 @@
 
 pub(crate) mod attempts;
 pub(crate) mod board;
+pub(crate) mod calls;
 #[cfg(any(test, feature = "conformance"))]
 pub mod conformance;
 pub(crate) mod counter;
 pub(crate) mod deeds;
+pub(crate) mod details;
 pub(crate) mod devices;
 pub mod drawers;
+pub(crate) mod erase;
 pub(crate) mod guardians;
 pub(crate) mod holders;
 pub(crate) mod holds;
@@ -27,6 +30,8 @@ pub(crate) mod slips;
 pub(crate) mod sql;
 pub mod sqlite;
 pub(crate) mod staff;
+pub(crate) mod switches;
+pub(crate) mod tills;
 pub(crate) mod villages;
 
 use crate::store::{AccountRow, StoreError};

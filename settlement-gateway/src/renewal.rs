@@ -7,7 +7,7 @@ use crate::bank::handle::{AskBankError, BankHandle};
 use crate::clock::now;
 use crate::limits::{RENEWALS_AT_ONCE, WAITING_AT_ONCE};
 use crate::monitor::Monitor;
-use crate::register::{Register, guardians, if_migrated, villages};
+use crate::register::{Register, guardians, if_migrated, switches, villages};
 use crate::store::{JournalStore, StoreError};
 use crate::wire::guardians::Allowance;
 use crate::wire::villages::Village;
@@ -249,7 +249,8 @@ impl Renewer {
     }
 }
 
-/// What has the bank issue what is due to a device, under the account's name if that is to be said. A guardian bounds it.
+/// What has the bank issue what is due to a device, under the account's name if that is to be said. A guardian bounds it,
+/// and a pause or a switch stops it as a guardian would.
 pub(crate) async fn renewal(
     bank: &BankHandle,
     register: &Arc<dyn Register>,
@@ -263,7 +264,12 @@ pub(crate) async fn renewal(
         let register = Arc::clone(register);
         let read = tokio::task::spawn_blocking(move || {
             let row = if standing.is_named { register.account(&customer) } else { Ok(None) };
-            let guardian = if_migrated(guardians::of_account(&*register, &customer));
+            let guardian = match switches::stops_limits(&*register, &customer) {
+                Ok(false) => if_migrated(guardians::of_account(&*register, &customer)),
+                stops => {
+                    stops.map(|is_stopped| Some(Allowance { is_stopped, ..Allowance::default() }))
+                }
+            };
             (row, guardian, villages::of(&*register, &customer))
         });
         let (row, guardian, village) = read.await.map_err(|_| AskBankError::Stopping)?;

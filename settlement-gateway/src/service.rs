@@ -6,17 +6,21 @@ pub(crate) mod access;
 pub(crate) mod accounts;
 pub(crate) mod asker;
 mod audit;
+mod auditor;
 pub(crate) mod books;
+pub(crate) mod calls;
 mod cases;
 mod cash;
 mod clearings;
 pub(crate) mod command;
 mod corrections;
+pub(crate) mod crashes;
 pub(crate) mod customer;
 mod day_totals;
 pub(crate) mod days;
 mod deeds;
 pub(crate) mod desk;
+pub(crate) mod details;
 pub(crate) mod entries;
 pub(crate) mod grants;
 mod handed;
@@ -24,21 +28,29 @@ pub(crate) mod history;
 pub(crate) mod holders;
 pub(crate) mod holds;
 mod invitations;
+mod journal;
 mod judge;
 mod kept;
 mod limits;
 pub(crate) mod logins;
+mod merge;
 mod money;
 pub(crate) mod moved;
 pub(crate) mod noted;
 mod online;
+mod outcomes;
+mod owners;
 pub(crate) mod payments;
 mod promises;
+mod receipts;
 pub(crate) mod sales;
+mod search;
 mod shops_and_wards;
 mod staff;
 pub(crate) mod statements;
 mod status;
+pub(crate) mod switches;
+mod tills;
 mod transfers;
 mod villages;
 
@@ -70,12 +82,16 @@ pub(crate) static COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
     let subjects = [
         accounts::commands(),
         audit::commands(),
+        auditor::commands(),
         books::commands(),
+        calls::commands(),
         cases::commands(),
         clearings::commands(),
         corrections::commands(),
+        crashes::commands(),
         days::commands(),
         deeds::commands(),
+        details::commands(),
         entries::commands(),
         grants::commands(),
         handed::commands(),
@@ -83,13 +99,19 @@ pub(crate) static COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
         holders::commands(),
         holds::commands(),
         invitations::commands(),
+        journal::commands(),
         limits::commands(),
         logins::commands(),
+        merge::commands(),
         payments::commands(),
         promises::commands(),
+        receipts::commands(),
+        search::commands(),
         shops_and_wards::commands(),
         staff::commands(),
         status::commands(),
+        switches::commands(),
+        tills::commands(),
         transfers::commands(),
         villages::commands(),
     ];

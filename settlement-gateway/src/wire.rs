@@ -5,10 +5,14 @@
 
 pub mod accounts;
 pub mod books;
+pub mod calls;
 pub mod cases;
+pub mod cash;
 pub mod clearings;
+pub mod crashes;
 pub mod days;
 pub mod deeds;
+pub mod details;
 pub mod entries;
 pub mod grants;
 pub mod guardians;
@@ -16,12 +20,14 @@ pub mod health;
 pub mod holders;
 pub mod holds;
 pub mod invitations;
+pub mod journal;
 pub mod limits;
 pub mod passkeys;
 pub mod payments;
 pub mod rules;
 pub mod staff;
 pub mod status;
+pub mod switches;
 pub mod villages;
 
 use serde::{Deserialize, Serialize};

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 #[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct PhoneLogin {
-    /// The phone number, with or without the country's.
+    /// The phone number, with or without the country's; or the customer's e-mail address.
     pub phone: String,
     /// The password.
     pub password: String,
@@ -114,6 +114,9 @@ pub struct Applied {
 pub struct Account {
     /// Its number: others pay to it.
     pub account: String,
+    /// Its short number, which people read out: others pay to that, too.
+    #[serde(default)]
+    pub number: String,
     /// What it is called.
     pub name: String,
     /// Its currency.

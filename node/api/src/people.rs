@@ -1,5 +1,6 @@
 //! What a bank's gateway tells the page of a phone, and how a new one joins.
 
+use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
@@ -97,6 +98,9 @@ pub struct Account {
     /// The name of the box in its village, if the bank knows of one.
     #[serde(default, rename = "box", skip_serializing_if = "Option::is_none")]
     pub near: Option<String>,
+    /// What the bank has switched off for it, each with the bank's notice; `paused` has none.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub off: BTreeMap<String, String>,
 }
 
 /// A device of the customer.

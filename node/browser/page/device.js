@@ -1,6 +1,7 @@
 // The device in this page: it answers as a daemon does, from a thread of its own. It runs only while the page is seen,
 // since a page that a phone has put to sleep would keep its files from every other one.
 
+import "/page/crashes.js";
 import { told } from "/page/words.js";
 
 const trusted = globalThis.trustedTypes?.createPolicy("hundi", { createScriptURL: (url) => url }) ?? { createScriptURL: (url) => url };

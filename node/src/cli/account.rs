@@ -136,6 +136,7 @@ mod tests {
             request: None,
         };
         let account = |lines| Account {
+            off: Default::default(),
             near: None,
             account: String::new(),
             name: "Asha\r\n".to_owned(),

@@ -69,8 +69,8 @@ fn render(balance: &Balance, currency: Currency) -> String {
     if let Some(asked) = balance.asked_minor {
         let asked = show(asked, currency);
         shown += &format!(
-            "you asked for {asked}: your bank has not allowed so much yet, your account holds less, or \
-             whoever looks after it allows less. `hundi limit` with that sum asks again\n"
+            "you asked for {asked}: your bank has not allowed so much yet or gives no limits now, your \
+             account holds less or is paused, or whoever looks after it allows less. `hundi limit` with that sum asks again\n"
         );
     }
     shown

@@ -8,7 +8,7 @@ import { useData } from "/desk/data.js";
 import { Days } from "/desk/days.js";
 import { Files } from "/desk/files.js";
 import { Day, Filter } from "/desk/filter.js";
-import { Offer, Tabs, Title, given } from "/desk/parts.js";
+import { Moment, Offer, Tabs, Title, given } from "/desk/parts.js";
 import { refine } from "/desk/route.js";
 import { Stopped } from "/desk/stopped.js";
 import { Table } from "/desk/table.js";
@@ -30,8 +30,8 @@ function Balance({ currency, held }) {
   ];
   const state = html`<span class=${held.balanced ? "sure" : "wrong"}>${say(held.balanced ? "balanced" : "not-balanced", { sum: sum(held.sum) })}</span>`;
   return html`<section class="card"><h2>${currency} ${state}</h2>
-    <${Table} label=${currency} rows=${kinds} columns=${columns} empty="" foot=${{ id: "sum", minor: held.sum }} />
-    ${numbers.length > 0 && html`<h3>${say("between-banks")}</h3><${Table} label=${say("between-banks")} rows=${numbers} columns=${banks} />`}
+    <${Table} label=${currency} rows=${kinds} columns=${columns} empty="" plain foot=${{ id: "sum", minor: held.sum }} />
+    ${numbers.length > 0 && html`<h3>${say("between-banks")}</h3><${Table} label=${say("between-banks")} rows=${numbers} columns=${banks} plain />`}
     <p class="buttons"><${Offer} kind="provision" currency=${currency} /><${Offer} kind="take_back" currency=${currency} /></p></section>`;
 }
 
@@ -43,7 +43,19 @@ function Trial({ place }) {
     ${given(asked, (books) => html`${day && html`<p class="soft">${say("end-of-day", { day: weekday(day) })}</p>`}<div class="pair">${sheets(books)}</div>`)}`;
 }
 
-const PARTS = { balance: Trial, days: Days, banks: Banks, files: Files, audit: Audit };
+/** Shares of bills that wait for the others. */
+function Held() {
+  const columns = [
+    { name: say("held-for"), kind: "main", show: (it) => it.hold?.to_name ?? say("held-returns") },
+    { name: say("held-sum"), kind: "sum", show: (it) => money(it.held_minor, it.currency) },
+    { name: say("held-all"), kind: "sum", show: (it) => it.hold && money(it.hold.amount_minor, it.currency) },
+    { name: say("held-until"), kind: "named", show: (it) => it.hold && html`<${Moment} at=${it.hold.expires} />` },
+  ];
+  return html`<p class="soft">${say("about-held")}</p>
+    ${given(useData(at(["holds"])), ({ holds }) => html`<${Table} label=${say("books-held")} rows=${holds} columns=${columns} empty=${say("nothing-held")} />`)}`;
+}
+
+const PARTS = { balance: Trial, days: Days, banks: Banks, held: Held, files: Files, audit: Audit };
 
 export function Books({ place, me }) {
   const [, part = "balance"] = place.path;

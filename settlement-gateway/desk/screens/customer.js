@@ -2,35 +2,49 @@
 
 import { html } from "/page/vendor/preact.js";
 import { to } from "/desk/address.js";
+import { Details, useDetails } from "/desk/details.js";
 import { Devices } from "/desk/devices.js";
+import { apart } from "/desk/find.js";
 import { GuardianDeeds, LooksAfter } from "/desk/holders.js";
 import { Customer as Link, useOwner } from "/desk/owner.js";
-import { Exact, Facts, Moment, Offer, Tabs, Title, given } from "/desk/parts.js";
+import { Do, Facts, Moment, Offer, Tabs, Title, given } from "/desk/parts.js";
 import { Payments } from "/desk/payments.js";
 import { holdings } from "/desk/purse.js";
+import { Refusals } from "/desk/refusals.js";
+import { CallsOf } from "/desk/screens/calls.js";
 import { DeedList } from "/desk/screens/deeds.js";
 import { Statement } from "/desk/statement.js";
+import { today } from "/desk/when.js";
 import { say } from "/desk/words.js";
 
 const EVERY_MS = 10_000;
-const PARTS = { __proto__: null, payments: Payments, devices: Devices, statement: Statement, deeds: DeedList };
+const PARTS = { __proto__: null, payments: Payments, details: Details, devices: Devices, statement: Statement, refusals: Refusals, calls: CallsOf, deeds: DeedList };
 
-function Deeds({ owner }) {
+function Deeds({ owner, paused }) {
   const { account, name, closed, shop } = owner;
   const button = (kind, about) => html`<${Offer} kind=${kind} account=${account} ...${about} />`;
   const guardian = html`<${GuardianDeeds} owner=${owner} />`;
   if (closed) return html`<p class="note">${say("account-closed")} <${Moment} at=${closed} /></p><p class="buttons">${guardian}</p>`;
   return html`<div class="buttons">${button("accounts-fund")}${button("withdraw")}${button("transfer")}${owner.owes_minor > 0 && [button("recover"), button("write_off")]}
-    <details class="more"><summary>${say("more-deeds")}</summary><p class="buttons">${button("accounts-name", { name })}${button("accounts-links")}${button("accounts-close")}${button(shop ? "accounts-uncheck" : "accounts-check")}${guardian}</p></details></div>`;
+    <details class="more"><summary>${say("more-deeds")}</summary><p class="buttons">${button("accounts-name", { name })}${button("accounts-links")}${button("accounts-close")}${button(shop ? "accounts-uncheck" : "accounts-check")}${guardian}
+      ${!paused && button("accounts-pause")}<${Do} href=${to(["journal"], { account, from: `${today().slice(0, 7)}-01`, to: today() })}>${say("in-journal")}</${Do}></p></details></div>`;
 }
 
 export function Customer({ place, me }) {
   const [, account, part = "payments"] = place.path;
   const asked = useOwner({ account }, EVERY_MS);
+  const person = useDetails(account).data;
+  const { notes, paused, accounts = [account] } = person ?? {};
+  const others = accounts.filter((it) => it !== account);
+  const links = asked.data?.links?.filter((it) => !others.includes(it)) ?? [];
+  const named = (all) => all.map((it) => html`<${Link} account=${it} numbered /> `);
   const Part = PARTS[part] ?? Payments;
-  return html`<${Title} text=${asked.data?.name ?? say("customer")}><p class="soft"><${Exact} text=${account} /></p>${asked.data?.shop && html`<p class="sure">✓ ${say("checked-shop")}</p>`}${asked.data && html`<${LooksAfter} owner=${asked.data} />`}</${Title}>
-    ${asked.data?.links?.length > 0 && html`<p>${say("linked-with")} ${asked.data.links.map((it) => html`<${Link} account=${it} /> `)}</p>`}
-    ${given(asked, (owner) => html`<div class="across"><${Facts} of=${holdings(owner)} /></div><${Deeds} owner=${owner} />
+  return html`<${Title} text=${asked.data?.name ?? say("customer")}><p class="soft">${asked.data && apart({ ...asked.data, details: person })}</p>${asked.data?.shop && html`<p class="sure">✓ ${say("checked-shop")}</p>`}${asked.data && html`<${LooksAfter} owner=${asked.data} />`}</${Title}>
+    ${others.length > 0 && html`<p>${say("other-accounts")} ${named(others)}</p>`}
+    ${links.length > 0 && html`<p>${say("linked-with")} ${named(links)}</p>`}
+    ${paused && html`<p class="note doubt">${say(`paused-${paused.by}`)} <${Moment} at=${paused.since} /> <${Offer} kind="accounts-resume" account=${account} /></p>`}
+    ${notes && part !== "details" && html`<p class="note written">${notes}</p>`}
+    ${given(asked, (owner) => html`<div class="across"><${Facts} of=${holdings(owner)} /></div><${Deeds} owner=${owner} paused=${paused} />
       <${Tabs} label=${owner.name} tabs=${Object.keys(PARTS).map((name) => ({ text: say(`part-${name}`), href: to(["customers", account, name]), isHere: name === part }))} />
       <${Part} owner=${owner} about=${account} place=${place} me=${me} />`)}`;
 }

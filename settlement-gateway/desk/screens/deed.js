@@ -1,7 +1,7 @@
 // One deed. A colleague's is agreed to or declined here, with everything in view that is needed to judge it.
 
 import { html, useRef, useState } from "/page/vendor/preact.js";
-import { at, to } from "/desk/address.js";
+import { at } from "/desk/address.js";
 import { ask } from "/desk/api.js";
 import { forget, useData, useDraft } from "/desk/data.js";
 import { doubt, sumsOf } from "/desk/doubts.js";
@@ -10,12 +10,14 @@ import { Parts, deedName } from "/desk/facts.js";
 import { Doubts } from "/desk/holders.js";
 import { understand } from "/desk/kinds.js";
 import { useOwner } from "/desk/owner.js";
-import { Do, Exact, Facts, Moment, Problem, Title, given, short } from "/desk/parts.js";
+import { Exact, Facts, Moment, Problem, Title, given } from "/desk/parts.js";
 import { Purse, useLast } from "/desk/purse.js";
 import { Reason } from "/desk/reason.js";
-import { Again, Answer, State } from "/desk/result.js";
+import { Again, Answer } from "/desk/result.js";
+import { Age } from "/desk/screens/deeds.js";
+import { Difference } from "/desk/screens/tills.js";
 import { Twin, useTwin } from "/desk/slips.js";
-import { say, typedSum } from "/desk/words.js";
+import { say } from "/desk/words.js";
 
 const EVERY_MS = 10_000;
 
@@ -25,20 +27,8 @@ export function Deed({ place, me }) {
   // The answer to whoever had it done may have a link that is never shown again.
   const [answered, setAnswered] = useState(null);
   const deed = answered ?? asked.data;
-  return html`<${Title} text=${deed ? deedName(understand(deed).kind, deed.path) : say("the-deed")}>${deed && html`<p><${State} of=${deed.state} /></p>`}</${Title}>
+  return html`<${Title} text=${deed ? deedName(understand(deed).kind, deed.path) : say("the-deed")}>${deed && html`<p><${Age} deed=${deed} /></p>`}</${Title}>
     ${given(asked, () => html`<${Whole} deed=${deed} me=${me} changed=${setAnswered} />`)}`;
-}
-
-/** What puts cash right that was booked by mistake. */
-const OPPOSITE = { "accounts-fund": "withdraw", withdraw: "accounts-fund" };
-
-function Correct({ deed, kind, parts, last }) {
-  const { currency } = deed;
-  const memo = parts.slip ? say("correct-memo", { slip: parts.slip }) : say("correct-memo-none", { deed: short(deed.id) });
-  const before = last.find((it) => it.body.memo === memo && it.at >= deed.at && ["done", "waits", "unclear"].includes(it.state));
-  if (before) return html`<a href=${to(["deeds", before.id])}>${say("corrected", { name: before.by_name })}</a>`;
-  const about = { account: deed.account, amount_minor: typedSum(parts.amount_minor, currency), memo };
-  return html`<${Do} href=${to(["do", kind], about)}>${say("correct-it")}</${Do}>`;
 }
 
 /** Why somebody wanted it, or did not. */
@@ -47,8 +37,7 @@ const Said = ({ text, who, at }) => html`<blockquote>${text && html`<p>${text}</
 function Whole({ deed, me, changed }) {
   const { kind, parts } = understand(deed);
   const { data: owner } = useOwner(parts);
-  const all = useLast(parts.account ?? parts.author ?? parts.holder).filter((it) => it.id !== deed.id);
-  const last = all.filter((it) => it.at <= deed.at);
+  const last = useLast(parts.account ?? parts.author ?? parts.holder).filter((it) => it.id !== deed.id && it.at <= deed.at);
   const device = useData(kind === "limits" ? at(["grants", parts.author]) : null).data;
   const context = { owner, last, held: device?.standing?.limit_minor };
   const doubted = deed.state === "waits" && doubt(kind, sumsOf(parts), deed.currency ?? parts.currency, context);
@@ -60,6 +49,7 @@ function Whole({ deed, me, changed }) {
   const isReview = kind === "cases-close";
   return html`<div class="beside"><div>
       <${Parts} kind=${kind} parts=${{ account: owner?.account, ...parts }} owner=${owner} usual=${deed.currency} />
+      ${kind === "tills-close" && deed.answer && html`<p><${Difference} till=${deed.answer} /></p>`}
       ${doubted && html`<p class="note doubt">${doubted.text}</p>`}
       ${deed.state === "waits" && twin && html`<${Twin} deed=${twin} />`}
       ${deed.state === "waits" && html`<${Doubts} kind=${kind} parts=${parts} owner=${owner} />`}
@@ -68,7 +58,6 @@ function Whole({ deed, me, changed }) {
       <${Problem} text=${deed.problem?.detail} />
       ${deed.state === "unclear" && html`<p>${say("unclear-why")}</p><${Again} deed=${deed} changed=${changed} />`}
       ${!isReview && decision}
-      ${deed.state === "done" && kind in OPPOSITE && html`<p class="buttons"><${Correct} deed=${deed} kind=${OPPOSITE[kind]} parts=${parts} last=${all} /></p>`}
       <${Answer} deed=${deed} />
     </div>
     ${owner && html`<${Purse} owner=${owner} last=${last} device=${device} />`}</div>

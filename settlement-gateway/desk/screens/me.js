@@ -5,6 +5,7 @@ import { to } from "/desk/address.js";
 import { leave } from "/desk/api.js";
 import { Do, Facts, Moment, Problem, Title } from "/desk/parts.js";
 import { Offer, Passkeys } from "/desk/passkeys.js";
+import { ChangePassword } from "/desk/password.js";
 import { say } from "/desk/words.js";
 
 export function Me({ me, left }) {
@@ -23,6 +24,6 @@ export function Me({ me, left }) {
     <${Problem} text=${problem} />
     <p class="buttons"><button class="do" onClick=${() => end(false)}>${say("log-out")}</button><button onClick=${() => end(true)}>${say("log-out-everywhere")}</button>
       <${Do} href=${to(["deeds"], { by: me.login })}>${say("own-deeds")}</${Do}></p>
-    <p class="soft">${say("other-password")}</p>
+    ${me.login && html`<${ChangePassword} />`}
     ${me.login && html`<${Offer}><${Passkeys} /></${Offer}>`}`;
 }

@@ -8,7 +8,7 @@ import { request, understand } from "/desk/kinds.js";
 import { Customer } from "/desk/owner.js";
 import { Exact, Moment, Title, given } from "/desk/parts.js";
 import { Result } from "/desk/result.js";
-import { Stage } from "/desk/screens/reviews.js";
+import { BankTime, Stage } from "/desk/screens/reviews.js";
 import { Sending } from "/desk/send.js";
 import { isDue } from "/desk/tasks.js";
 import { say } from "/desk/words.js";
@@ -34,7 +34,7 @@ function Whole({ review, me }) {
     ${tell && html`<div class="pair">${["customer", "payees"].map((whom) => html`<section class="card"><h2>${say(`tell-${whom}`)}</h2><p>${tell[whom]}</p></section>`)}</div>`}
     <${Case} review=${review} denied=${typed.denied} choose=${canClose && choose} />
     ${waiting && !deed && html`<p class="note">${say("close-waits")} <a href=${to(["deeds", waiting.id])}>${say("the-deed")}</a></p>`}
-    ${!review.closed && !isDue(review) && html`<p class="note">${say("close-later")} ${review.claim_until && html`<${Moment} at=${review.claim_until} />`}</p>`}
+    ${!review.closed && !isDue(review) && html`<p class="note">${say("close-later")} ${review.claim_until && html`<${Moment} at=${review.claim_until} />`}</p><${BankTime} />`}
     ${deed && html`<${Result} deed=${deed} changed=${setDeed} />`}
     ${canClose && html`<section class="card"><h2>${say("deed-cases-close")}</h2><p>${say("about-cases-close")}</p>
       <${Sending} kind="cases-close" draft=${draft} asks=${asks} done=${setDeed} me=${me} /></section>`}

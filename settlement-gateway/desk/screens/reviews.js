@@ -5,7 +5,8 @@ import { at, to } from "/desk/address.js";
 import { useData } from "/desk/data.js";
 import { Moment, Title, given, short } from "/desk/parts.js";
 import { Table } from "/desk/table.js";
-import { isDue } from "/desk/tasks.js";
+import { bankTime, isDue } from "/desk/tasks.js";
+import { now } from "/desk/when.js";
 import { say } from "/desk/words.js";
 
 const EVERY_MS = 20_000;
@@ -17,6 +18,11 @@ export function Stage({ of }) {
   return html`${say("review-open")} ${of.claim_until && html`<${Moment} at=${of.claim_until} />`}`;
 }
 
+/** Bank time that is so far behind is explained, seconds. */
+const BEHIND_S = 600;
+
+export const BankTime = () => now() - bankTime() > BEHIND_S && html`<p class="note">${say("bank-time")} <b><${Moment} at=${bankTime()} /></b>. ${say("bank-time-why")}</p>`;
+
 export function Reviews() {
   const asked = useData(at(["cases"]), EVERY_MS);
   // What can be closed comes first, what is closed last.
@@ -26,7 +32,7 @@ export function Reviews() {
     { name: say("opened"), show: (it) => html`<${Moment} at=${it.opened} />` },
     { name: say("state"), kind: "wide", show: (it) => html`<${Stage} of=${it} />` },
   ];
-  return html`<${Title} text=${say("screen-reviews")} /><p class="soft">${say("about-reviews")}</p>
+  return html`<${Title} text=${say("screen-reviews")} /><p class="soft">${say("about-reviews")}</p><${BankTime} />
     ${given(asked, ({ cases }) => html`<${Table} label=${say("screen-reviews")} rows=${[...cases].sort((a, b) => rank(a) - rank(b) || b.opened - a.opened)} columns=${columns}
       href=${(it) => to(["reviews", it.author])} empty=${say("no-reviews")} />`)}`;
 }

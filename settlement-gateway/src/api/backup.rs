@@ -3,6 +3,8 @@
 use super::App;
 use crate::backup::{Backup, Rest};
 use crate::problem::Problem;
+use crate::service::asker::Asker;
+use axum::Extension;
 use axum::body::{Body, Bytes};
 use axum::extract::State;
 use axum::http::header;
@@ -51,7 +53,15 @@ fn place(dir: &std::path::Path) -> [PathBuf; 3] {
     ["", "-wal", "-shm"].map(|end| dir.join(format!("backup.part{end}")))
 }
 
-pub(super) async fn backup(State(app): App) -> Result<Download, Problem> {
+pub(super) async fn backup(
+    State(app): App,
+    Extension(asker): Extension<Asker>,
+) -> Result<Download, Problem> {
+    if asker.is_staff() {
+        let detail =
+            "a backup has everybody's names and logins in it: make it on the gateway's machine";
+        return Err(Problem::forbidden(detail).because("not-allowed"));
+    }
     let Ok(_turn) = app.backups.try_lock() else {
         let detail = "another backup is being made: ask again when it is there";
         return Err(Problem::unavailable(detail));

@@ -156,7 +156,7 @@ pub(super) fn render(device: &Device) -> Result<Report, Failure> {
             ),
             () if open().next().is_none() && in_force > 0 => {
                 "        it can pay nothing now: the account holds too little, or all of it is set \
-                 aside\n"
+                 aside,\n        or it is paused, or new limits are switched off\n"
                     .to_owned()
             }
             () => String::new(),

@@ -3,6 +3,7 @@
 //! allowed; every source gives texts, so that a value is read in one way wherever it stands. All that
 //! is wrong is told at once.
 
+use super::postings::Column;
 use super::{Config, Desk, People};
 use crate::keys::Access;
 use crate::store::Place;
@@ -42,7 +43,7 @@ pub struct Key {
 }
 
 /// Everything that can be set.
-pub const KEYS: [Key; 29] = [
+pub const KEYS: [Key; 31] = [
     Key {
         name: "profile",
         allowed: "bank, or demo for a bank whose secrets are in files",
@@ -158,6 +159,20 @@ pub const KEYS: [Key; 29] = [
         name: "second_person_above",
         allowed: "a whole number of major units, as in 10000",
         set: |it, text| text.parse().ok().map(|value| it.desk.second_person_above = value),
+    },
+    Key {
+        name: "teller_alone_up_to",
+        allowed: "same, or a whole number of major units, as in 5000",
+        set: |it, text| {
+            it.desk.teller_alone_up_to =
+                if text == "same" { None } else { Some(text.parse().ok()?) };
+            Some(())
+        },
+    },
+    Key {
+        name: "posting_columns",
+        allowed: "some of date, time, account, book, name, main_number, debit, credit, amount, currency, text, reference",
+        set: |it, text| Column::list(text).map(|value| it.desk.posting_columns = value),
     },
     Key {
         name: "first_payment_after_h",

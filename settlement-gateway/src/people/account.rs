@@ -3,15 +3,16 @@
 
 use super::{Here, People, now_ms};
 use crate::problem::{Body, Problem, query};
-use crate::register::{Register, invitation, villages};
+use crate::register::{Register, details, invitation, villages};
 use crate::service::books::held;
 use crate::service::customer::contacts::CONTACTS_MAX;
 use crate::service::customer::{devices, requests};
 use crate::service::grants::stop_lost;
 use crate::service::moved::{Known, moved};
-use crate::service::{accounts, parse, payments, sales};
+use crate::service::{accounts, parse, payments, sales, switches};
 use crate::store::{AccountRow, StoreError};
 use crate::wire::payments::Payments;
+use crate::wire::switches::Switch;
 use axum::Json;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
@@ -221,6 +222,12 @@ async fn tell(
     let lines = moved(app, known).await?;
     let (name, currency) = (row.name, currency.code());
     let account = customer.to_string();
-    let near = app.registered(move |register| villages::of(register, &customer)).await?.near;
-    Ok(Json(Account { account, name, currency, balance_minor, devices, lines, near }))
+    let known = app.registered(move |register| {
+        Ok((villages::of(register, &customer)?.near, details::paused(register, &customer)?))
+    });
+    let (near, paused) = known.await?;
+    let named = |it: Switch| Some((serde_json::json!(it.way).as_str()?.to_owned(), it.notice));
+    let off = switches::of(app, customer, None).await?.into_iter().filter_map(named);
+    let off = off.chain(paused.map(|_| ("paused".to_owned(), String::new()))).collect();
+    Ok(Json(Account { account, name, currency, balance_minor, devices, lines, near, off }))
 }

@@ -27,13 +27,22 @@ const ABOUT: &str = "What customers of a bank may ask it, at its address for peo
 pub(super) fn router(people: &Arc<People>) -> Router<Arc<People>> {
     let open = Routes::open()
         .post("/v1/customers", "Ask the bank for an account.", logins::apply)
-        .post("/v1/logins", "Log in with phone number and password.", logins::by_phone)
+        .post(
+            "/v1/logins",
+            "Log in with phone number or e-mail address, and password.",
+            logins::by_phone,
+        )
         .post("/v1/logins/device", "Log in with the key of a device.", logins::by_device)
         .post("/v1/logins/code", "Get a code that a wallet logs in by.", logins::code)
         .get("/v1/logins/passkey", "Where passkeys are good.", passkeys::site::<People>)
         .post("/v1/logins/passkey", "Log in by a passkey.", logins::by_passkey)
         .post("/v1/logins/passkey/challenge", "Ask for a passkey.", passkeys::ask::<People>)
-        .post("/v1/passwords", "Choose a password by the bank's link.", logins::choose);
+        .post("/v1/passwords", "Choose a password by the bank's link.", logins::choose)
+        .post(
+            "/v1/crashes/reports",
+            "Say that a page was opened, or broke.",
+            pages::report::<People>,
+        );
     let guarded = door::for_customers(&people.app)
         .get("/v1/me", "Who is logged in.", logins::me)
         .get("/v1/passkeys", "Own passkeys.", passkeys::list::<People>)

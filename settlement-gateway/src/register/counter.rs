@@ -46,7 +46,7 @@ pub(crate) const TABLES: [Whole; 3] = [
 
 const NOTE: &str =
     "INSERT INTO memo (reference, memo) VALUES ($1, $2) ON CONFLICT (reference) DO NOTHING";
-const FORGET_NOTE: &str = "DELETE FROM memo WHERE reference = $1";
+pub(super) const FORGET_NOTE: &str = "DELETE FROM memo WHERE reference = $1";
 const MEMO: &str = "SELECT memo FROM memo WHERE reference = $1";
 const TAKE_PART: &str = "INSERT INTO part_back (transfer, part, key, reference, asked) VALUES ($1, $2, $3, $4, $5) ON CONFLICT DO NOTHING";
 const PART_OF: &str = "SELECT transfer, part, asked FROM part_back WHERE key = $1";

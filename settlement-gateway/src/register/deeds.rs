@@ -32,7 +32,15 @@ const ONE: &str = "SELECT id, asked, who, path, body, reason, state, answer, col
      FROM deed WHERE id = $1";
 const LIST: &str = "SELECT id, asked, who, path, body, reason, state, answer, colleague, colleague_reason, decided, account \
      FROM deed WHERE asked < $1 AND ($2 = '' OR state = $2) AND ($3 = '' OR who = $3 OR ($3 = '-' AND who = '')) \
-     AND ($4 = '' OR account = $4 OR path LIKE '%' || $4 || '%' OR body LIKE '%' || $4 || '%') ORDER BY asked DESC LIMIT $5";
+     AND ($4 = '' OR account = $4 OR path LIKE '%' || $4 || '%' OR body LIKE '%' || $4 || '%') AND asked >= $5 \
+     AND ($6 = '' OR who = $6 OR colleague = $6 OR ($6 = '-' AND who = '')) \
+     ORDER BY asked DESC LIMIT $7";
+const OF_TIME: &str = "SELECT id, asked, who, path, body, reason, state, answer, colleague, colleague_reason, decided, account \
+     FROM deed WHERE (decided = 0 OR decided >= $1) AND asked < $2 ORDER BY asked";
+const ANSWERED_WITH: &str = "SELECT id, asked, who, path, body, reason, state, answer, colleague, colleague_reason, decided, account \
+     FROM deed WHERE answer LIKE $1";
+const REWRITE: &str =
+    "UPDATE deed SET body = $1, answer = $2, reason = $3, colleague_reason = $4 WHERE id = $5";
 /// Of two colleagues who decide at once, one does.
 const JUDGE: &str = "UPDATE deed SET state = $1, colleague = $2, colleague_reason = $3 WHERE id = $4 AND state = 'waits'";
 const END: &str = "UPDATE deed SET state = $1, answer = $2, decided = $3 WHERE id = $4";
@@ -134,15 +142,24 @@ pub(crate) fn one(register: &dyn Register, id: &[u8; 16]) -> Result<Option<Deed>
     Ok(register.select(&(ONE, vec![(*id).into()]))?.into_iter().next().and_then(read))
 }
 
+/// Whether the staff has moved what the books have under a reference.
+pub(crate) fn is_one(register: &dyn Register, reference: &[u8; 16]) -> Result<bool, StoreError> {
+    Ok(super::if_migrated(one(register, reference))?.is_some())
+}
+
 /// Which of them.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Wanted {
     /// Asked for before that, Unix microseconds.
     pub(crate) before: u64,
+    /// Not before that.
+    pub(crate) since: u64,
     /// Only in that state, if it names one.
     pub(crate) state: String,
     /// Only of that one, if it names somebody; `-` is the machine, which has no login.
     pub(crate) who: String,
+    /// The same, or decided by that one.
+    pub(crate) with: String,
     /// Only those that name this, in letters and digits alone.
     pub(crate) about: String,
     /// So many at most.
@@ -151,12 +168,14 @@ pub(crate) struct Wanted {
 
 /// The latest of those that are wanted.
 pub(crate) fn list(register: &dyn Register, wanted: &Wanted) -> Result<Vec<Deed>, StoreError> {
-    let Wanted { before, state, who, about, limit } = wanted;
+    let Wanted { before, since, state, who, with, about, limit } = wanted;
     let of = vec![
         (*before).into(),
         state.as_str().into(),
         who.as_str().into(),
         about.as_str().into(),
+        (*since).into(),
+        with.as_str().into(),
         (*limit).into(),
     ];
     Ok(register.select(&(LIST, of))?.into_iter().filter_map(read).collect())
@@ -184,4 +203,34 @@ pub(crate) fn end(
 ) -> Result<(), StoreError> {
     let row = vec![state.name().into(), answer.into(), at.into(), (*id).into()];
     register.change(&[(END, row)]).map(drop)
+}
+
+/// Those that were asked for before `until` and not over before `since`, oldest first. Both are Unix seconds.
+pub(crate) fn of_time(
+    register: &dyn Register,
+    since: u64,
+    until: u64,
+) -> Result<Vec<Deed>, StoreError> {
+    let until = until.saturating_mul(1_000_000).min(i64::MAX as u64);
+    Ok(register
+        .select(&(OF_TIME, vec![since.into(), until.into()]))?
+        .into_iter()
+        .filter_map(read)
+        .collect())
+}
+
+/// Those whose answer names an account.
+pub(super) fn answered_with(
+    register: &dyn Register,
+    account: &str,
+) -> Result<Vec<Deed>, StoreError> {
+    let found = register.select(&(ANSWERED_WITH, vec![format!("%{account}%").into()]))?;
+    Ok(found.into_iter().filter_map(read).collect())
+}
+
+/// Keeps its texts as they are after somebody was erased from them.
+pub(super) fn rewrite(register: &dyn Register, deed: Deed) -> Result<(), StoreError> {
+    let Deed { body, answer, reason, colleague_reason, id, .. } = deed;
+    let row = vec![body.into(), answer.into(), reason.into(), colleague_reason.into(), id.into()];
+    register.change(&[(REWRITE, row)]).map(drop)
 }

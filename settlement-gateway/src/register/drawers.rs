@@ -31,8 +31,12 @@ const ABOUT: &str = "SELECT body FROM drawer WHERE about = $1 AND kind = $2 ORDE
 const IDS: &str = "SELECT id FROM drawer WHERE about = $1 AND kind = $2";
 const AFTER: &str =
     "SELECT id, body FROM drawer WHERE kind = $1 AND id > $2 ORDER BY id LIMIT 1000";
+/// As many as that finds at most.
+const PART: usize = 1_000;
 const SWAP: &str = "UPDATE drawer SET body = $1 WHERE kind = $2 AND id = $3 AND body = $4";
 const FORGET: &str = "DELETE FROM drawer WHERE kind = $1 AND id = $2";
+const FORGET_ABOUT: &str = "DELETE FROM drawer WHERE about = $1 AND kind = $2";
+const FORGET_BEFORE: &str = "DELETE FROM drawer WHERE kind = $1 AND id < $2";
 const ERASE: &str = "DELETE FROM drawer WHERE about = $1";
 
 /// All things of one kind, each under an id. Every call blocks, and fails as [`StoreError`] says.
@@ -80,6 +84,39 @@ impl<T: Serialize + DeserializeOwned + PartialEq> Drawer<T> {
         let rows = if_migrated(register.select(&asked))?.into_iter();
         let rows = rows.filter_map(|mut row| row.blob().zip(row.text()));
         rows.map(|(id, text)| Ok((id, self.read(&text)?))).collect()
+    }
+
+    /// The whole drawer from behind an id on, with its ids.
+    pub fn rest(
+        &self,
+        register: &dyn Register,
+        id: &[u8],
+    ) -> Result<Vec<(Vec<u8>, T)>, StoreError> {
+        let mut all = self.after(register, id)?;
+        let mut count = all.len();
+        while count == PART
+            && let Some((last, _)) = all.last()
+        {
+            let part = self.after(register, last)?;
+            count = part.len();
+            all.extend(part);
+        }
+        Ok(all)
+    }
+
+    /// The whole drawer, by id.
+    pub fn all(&self, register: &dyn Register) -> Result<Vec<T>, StoreError> {
+        Ok(self.rest(register, &[])?.into_iter().map(|(_, kept)| kept).collect())
+    }
+
+    /// The statement that forgets all of this drawer that is about somebody.
+    pub fn forgetting_about(&self, about: &[u8; 16]) -> Asked {
+        (FORGET_ABOUT, vec![(*about).into(), self.kind.into()])
+    }
+
+    /// The statement that forgets all of it whose id comes before that one.
+    pub fn forgetting_before(&self, id: &[u8]) -> Asked {
+        (FORGET_BEFORE, vec![self.kind.into(), Value::Bytes(id.into())])
     }
 
     /// The statement of [`Drawer::add`], for whoever changes several things together.
@@ -132,6 +169,25 @@ impl<T: Serialize + DeserializeOwned + PartialEq> Drawer<T> {
         let (body, id_value) = (body.to_string().into(), Value::Bytes(id.into()));
         register.change(&[(SWAP, vec![body, self.kind.into(), id_value, text.into()])])?;
         self.get(register, id)
+    }
+
+    /// Changes what is kept, or a new one, whoever else does. Returns what it has become.
+    pub fn update(
+        &self,
+        register: &dyn Register,
+        (id, about): (&[u8], Option<[u8; 16]>),
+        change: impl Fn(&T) -> T,
+    ) -> Result<T, StoreError>
+    where
+        T: Default,
+    {
+        loop {
+            let held = self.add(register, id, about, T::default())?;
+            let new = change(&held);
+            if self.swap(register, id, &held, &new)?.as_ref() == Some(&new) {
+                return Ok(new);
+            }
+        }
     }
 
     /// Forgets what is kept under an id.

@@ -81,6 +81,8 @@ const ONE: &str = holders!("WHERE id = $1");
 const BY_PHONE: &str = holders!("WHERE phone_end = $1");
 const BY_STATE: &str = holders!("WHERE state = $1 ORDER BY since LIMIT $2");
 const CHANGE: &str = "UPDATE holder SET state = $1, tier = $2 WHERE id = $3";
+const CHANGE_PHONE: &str = "UPDATE holder SET phone_end = $1, phone = $2 WHERE id = $3 AND NOT EXISTS \
+     (SELECT id FROM holder AS other WHERE other.phone_end = $1 AND other.phone = $2 AND other.id <> $3)";
 const FORGET: &str = "DELETE FROM holder WHERE id = $1";
 const LET_GO: &str = "DELETE FROM held_account WHERE holder = $1";
 const HOLD: &str =
@@ -194,8 +196,22 @@ impl Phone {
         one.0 == other.0 && one.1.trim_start_matches('0') == other.1.trim_start_matches('0')
     }
 
+    /// What stands for the number of somebody who has none. It is nobody else's, and has no digits to be found by.
+    pub(crate) fn none(holder: &[u8; 16]) -> Self {
+        let letters = holder.iter().flat_map(|byte| [byte >> 4, byte & 15]);
+        Self(NONE.chars().chain(letters.map(|half| char::from(b'a' + half))).collect())
+    }
+
+    /// Empty for somebody who has none.
     pub(crate) fn as_str(&self) -> &str {
-        &self.0
+        if self.0.starts_with(NONE) { "" } else { &self.0 }
+    }
+
+    /// What somebody said of a number, if it is enough to look for it. A zero before it may be the one that is dialled.
+    pub(crate) fn part_of(text: &str) -> Option<String> {
+        let digits = digits(text);
+        let parts = [digits.trim_start_matches('0'), &digits];
+        parts.into_iter().find(|part| part.len() >= PART_DIGITS).map(str::to_owned)
     }
 
     /// The last digits of a number, with which it is found, however much of it is given.
@@ -204,6 +220,9 @@ impl Phone {
         digits.len().checked_sub(END_DIGITS).map(|from| digits[from..].to_owned())
     }
 }
+
+/// How [`Phone::none`] begins.
+const NONE: &str = "none:";
 
 /// What address books and web pages put before a number that is copied.
 const LINK: &str = "tel:";
@@ -299,7 +318,7 @@ fn add_one(new: &Holder) -> Asked {
     let row = vec![
         new.id.into(),
         end.into(),
-        new.phone.as_str().into(),
+        new.phone.0.as_str().into(),
         new.name.as_str().into(),
         new.currency.as_str().into(),
         u64::from(new.tier).into(),
@@ -312,7 +331,29 @@ fn add_one(new: &Holder) -> Asked {
 /// Adds somebody. Returns whoever has that phone number then.
 pub(crate) fn add(register: &dyn Register, new: &Holder) -> Result<Option<Holder>, StoreError> {
     register.change(&[add_one(new)])?;
-    by_phone(register, new.phone.as_str())
+    match new.phone.as_str() {
+        "" => one(register, &new.id),
+        phone => by_phone(register, phone),
+    }
+}
+
+/// Has somebody log in, and be paid, by another number, unless that is somebody else's.
+pub(crate) fn change_phone(
+    register: &dyn Register,
+    id: &[u8; 16],
+    phone: &Phone,
+) -> Result<bool, StoreError> {
+    let end = Phone::end_of(phone.as_str()).unwrap_or_default();
+    let row = vec![end.into(), phone.0.as_str().into(), (*id).into()];
+    Ok(register.change(&[(CHANGE_PHONE, row)])? == [1])
+}
+
+/// Whose every account is that somebody logs in by.
+pub(super) fn all_held(
+    register: &dyn Register,
+) -> Result<BTreeMap<CustomerId, [u8; 16]>, StoreError> {
+    let found = register.select(&(TABLES[1].all, Vec::new()))?.into_iter();
+    Ok(found.filter_map(|mut row| Some((CustomerId(row.bytes()?), row.bytes()?))).collect())
 }
 
 /// Adds somebody who applies. By a number that is known nothing is added. Something is written in both cases: whoever applies
@@ -347,11 +388,7 @@ pub(crate) fn with_phone_like(
     register: &dyn Register,
     text: &str,
 ) -> Result<BTreeSet<CustomerId>, StoreError> {
-    let digits = digits(text);
-    let part = digits.trim_start_matches('0');
-    if part.len() < PART_DIGITS {
-        return Ok(BTreeSet::new());
-    }
+    let Some(part) = Phone::part_of(text) else { return Ok(BTreeSet::new()) };
     let found = register.select(&(PHONE_LIKE, vec![format!("%{part}%").into()]))?;
     Ok(found.into_iter().filter_map(read_phone).map(|(customer, _)| customer).collect())
 }
@@ -374,7 +411,7 @@ pub(crate) fn phones(
 }
 
 fn read_phone(mut row: Columns) -> Option<(CustomerId, String)> {
-    Some((CustomerId(row.bytes()?), row.text()?))
+    Some((CustomerId(row.bytes()?), row.text().filter(|phone| !phone.starts_with(NONE))?))
 }
 
 /// One of them.
@@ -407,7 +444,8 @@ pub(crate) fn change(
 /// the same id, and inherits nothing.
 pub(crate) fn forget(register: &dyn Register, id: &[u8; 16]) -> Result<(), StoreError> {
     let all = [FORGET, LET_GO, ADMIT, rules::FORGET, guardians::FORGET, guardians::FORGET_PAYMENTS];
-    super::drawers::erase(register, id)?;
+    // The first account has the same number, and what is kept about that stays.
+    if_migrated(register.change(&[PLACES.forgetting_about(id)]))?;
     register.change(&all.map(|statement| (statement, vec![(*id).into()]))).map(drop)
 }
 

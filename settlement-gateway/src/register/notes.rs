@@ -98,7 +98,7 @@ pub(crate) fn close(
 }
 
 /// Under what it stands as what an account was opened, once it is called otherwise.
-fn opening(customer: &CustomerId) -> [u8; 16] {
+pub(super) fn opening(customer: &CustomerId) -> [u8; 16] {
     let hash = blake3::derive_key("hundi 2026 name at the opening of an account", &customer.0);
     std::array::from_fn(|at| hash[at])
 }

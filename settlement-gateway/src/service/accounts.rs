@@ -1,11 +1,12 @@
 //! Accounts of customers: opening, funding, showing. Names come from an erasable table.
 
+use super::asker::Asker;
 use super::books::held;
 use super::command::{Call, Command, change, find as search, read};
 use super::history::{At, balance_at};
-use super::{Service, amount, cash, parse, parse_author, transfers};
+use super::{Service, amount, cash, parse, parse_author, switches, tills, transfers};
 use crate::limits::ACCOUNT_NAME_BYTES_MAX;
-use crate::names::Sought;
+use crate::number::Number;
 use crate::problem::Problem;
 use crate::register::{holders, if_migrated, notes};
 use crate::store::AccountRow;
@@ -13,7 +14,8 @@ use crate::wire::accounts::{
     Account, Accounts, Fund, LinkAccounts, Linked, OpenAccount, Opened, Operate, Operated,
     OperationKind as Kind, Shown,
 };
-use crate::wire::staff::Role::{Reviewer, Support};
+use crate::wire::staff::Role::{Reviewer, Support, Teller};
+use crate::wire::switches::Way;
 use crate::words::show_moment;
 use hundi_journal::account::{Account as Held, CustomerId, Party};
 use hundi_journal::bank::Bank;
@@ -21,22 +23,18 @@ use hundi_journal::hold::Pot;
 use hundi_journal::input::{Input, Operation, OperationKind};
 use hundi_ledger::id::{AuthorId, BankNumber, Serial};
 use hundi_ledger::money::Currency;
-use hundi_node::api::window::{Gone, Window};
 use hundi_node::money::parse_currency;
-use hundi_node::pasted;
-use serde::Deserialize;
-use std::collections::{BTreeMap, BTreeSet};
-use utoipa::IntoParams;
+use std::collections::BTreeMap;
 
 pub(super) fn commands() -> Vec<Command> {
     vec![
-        search("/v1/accounts", "All accounts.", list),
         change(Support, "/v1/accounts", "Open an account.", open),
         read("/v1/closed-accounts", "Closed accounts that hold money.", closed_with_money),
         search("/v1/accounts/{id}", "An account.", show),
-        change(Reviewer, "/v1/accounts/{id}/fund", "Put money on an account.", fund),
+        change(Teller, "/v1/accounts/{id}/fund", "Put money on an account.", fund),
         change(Reviewer, "/v1/accounts/{id}/links", "Note that two customers are linked.", link),
-        change(Reviewer, "/v1/operations", "Move money between accounts.", operate),
+        change(Teller, "/v1/operations", "Move money between accounts.", operate)
+            .for_reviewers_if(|body| body["kind"] != "withdraw"),
     ]
 }
 
@@ -98,7 +96,7 @@ pub(super) fn line(text: &str, what: &str, bytes_max: usize) -> Result<String, P
 
 async fn fund(call: Call, body: Fund) -> Result<Account, Problem> {
     let reference = call.number(body.reference)?;
-    let Call { app, at: account, .. } = call;
+    let Call { app, by, at: account, .. } = call;
     let (customer, row) = find_payee(&app, &account, reference).await?;
     let operation = Operation {
         kind: OperationKind::Fund(customer),
@@ -106,6 +104,7 @@ async fn fund(call: Call, body: Fund) -> Result<Account, Problem> {
         amount: amount(body.amount_minor)?,
         reference,
     };
+    admit(&app, &by, &operation).await?;
     carry_out(&app, operation, body.memo, body.slip).await?;
     show_account(&app, customer, row).await
 }
@@ -123,7 +122,7 @@ async fn link(Call { app, at: account, .. }: Call, body: LinkAccounts) -> Result
 
 async fn operate(call: Call, body: Operate) -> Result<Operated, Problem> {
     let reference = call.number(body.reference)?;
-    let app = call.app;
+    let Call { app, by, .. } = call;
     let owner = match &body.account {
         Some(account) => Some(find(&app, account).await?),
         None => None,
@@ -176,26 +175,29 @@ async fn operate(call: Call, body: Operate) -> Result<Operated, Problem> {
     };
     let amount = amount(body.amount_minor)?;
     let operation = Operation { kind, currency, amount, reference };
+    admit(&app, &by, &operation).await?;
     carry_out(&app, operation, body.memo, body.slip).await?;
     Ok(Operated { currency: currency.code(), amount_minor: amount.minor() })
 }
 
-/// Which accounts.
-#[derive(Deserialize, IntoParams)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Which {
-    /// Only those whose name, number or device has this in it, or whose owner has this phone number.
-    search: Option<String>,
-    /// Behind them also those whose name is spelled much like it, or whose owner's phone number has it in it.
-    #[serde(default)]
-    similar: bool,
-    /// Begins behind that one: `next` of the part before.
-    after: Option<String>,
-    /// So many at most.
-    limit: Option<usize>,
+/// Refuses what is switched off, and has cash go through a till. What was done before is answered as before.
+async fn admit(app: &Service, by: &Asker, operation: &Operation) -> Result<(), Problem> {
+    let (account, way) = match operation.kind {
+        OperationKind::Fund(account) => (account, Way::CashIn),
+        OperationKind::Withdraw(account) => (account, Way::CashOut),
+        OperationKind::Transfer { from, .. } => (from, Way::Transfers),
+        _ => return Ok(()),
+    };
+    let is_on = switches::check(app, account, way).await;
+    let has_till = way != Way::Transfers && !by.login().is_empty();
+    if is_on.is_ok() && !has_till || transfers::made(app, operation.reference).await?.is_some() {
+        return Ok(());
+    }
+    is_on?;
+    tills::pass(app, by, operation).await
 }
 
-async fn carry_out(
+pub(super) async fn carry_out(
     app: &Service,
     operation: Operation,
     memo: Option<String>,
@@ -213,78 +215,7 @@ async fn show(Call { app, at: account, .. }: Call, at: At) -> Result<Shown, Prob
     }
     let (customer, row) = find(&app, &account).await?;
     let account = show_account(&app, customer, row).await?;
-    Ok(Shown::Now(account))
-}
-
-/// By what somebody finds an account. What is surest comes first: short words are in many numbers, too.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Found {
-    Person,
-    Number,
-    Similar,
-}
-
-async fn list(Call { app, .. }: Call, which: Which) -> Result<Accounts, Problem> {
-    let Which { search, similar, after, limit } = which;
-    let search = search.map(|search| pasted::pasted(&search).to_lowercase()).unwrap_or_default();
-    // On paper, numbers stand in groups.
-    let typed = search.replace(' ', "");
-    let by_device = with_device_like(&app, &typed).await?;
-    let found = app.registered(move |register| {
-        let holder = holders::by_phone(register, &search)?;
-        let by_phone = holder.map_or(Ok(Vec::new()), |it| holders::held(register, &it.id))?;
-        // "Lakshmi 43210": some say both.
-        let (words, digits): (Vec<_>, Vec<_>) =
-            search.split_whitespace().partition(|word| word.contains(char::is_alphabetic));
-        let by_part = match similar {
-            true => if_migrated(holders::with_phone_like(register, &digits.concat()))?,
-            false => BTreeSet::new(),
-        };
-        let (sought, called) = (Sought::new(&search), Sought::new(&words.join(" ")));
-        let is_called = |name: &str| called.is_in(name) || called.is_like(name);
-        let found = |(customer, row): (CustomerId, AccountRow)| {
-            let number = customer.to_string();
-            let by = if sought.is_in(&row.name) || by_phone.contains(&customer) {
-                Found::Person
-            } else if number.contains(&typed) || by_device.contains(&customer) {
-                Found::Number
-            } else if similar
-                && (by_part.contains(&customer) && is_called(&row.name)
-                    || sought.is_like(&row.name))
-            {
-                Found::Similar
-            } else {
-                return None;
-            };
-            Some((by, number, customer, row))
-        };
-        let mut found: Vec<_> = register.accounts()?.into_iter().filter_map(found).collect();
-        found.sort_by_key(|(by, ..)| *by);
-        Ok(found)
-    });
-    let mut found = found.await?;
-    let shown = app.bank.ask(move |bank| {
-        found.retain(|(_, _, customer, _)| bank.customers().contains_key(customer));
-        let (found, next) = Window { after, limit }.of(found, |(_, number, ..)| number)?;
-        let shown = found.into_iter().map(|(by, _, customer, row)| {
-            let similar = by == Found::Similar;
-            (customer, Account { similar, ..render(bank, &customer, &row) })
-        });
-        Ok::<_, Gone>((shown.collect::<Vec<_>>(), next))
-    });
-    let (shown, next) = shown.await??;
-    let noted = app.registered(move |register| {
-        let customers: Vec<CustomerId> = shown.iter().map(|(customer, _)| *customer).collect();
-        let mut phones = if_migrated(holders::phones(register, &customers))?;
-        let closed = notes::all_closed(register)?;
-        let noted = |(customer, account): (CustomerId, Account)| Account {
-            phone: phones.remove(&customer),
-            closed: closed.get(&customer).copied(),
-            ..account
-        };
-        Ok(shown.into_iter().map(noted).collect::<Vec<_>>())
-    });
-    Ok(Accounts { accounts: noted.await?, next })
+    Ok(Shown::Now(Box::new(account)))
 }
 
 /// What was paid without a network may reach the bank after its payee has closed the account: somebody has to pay it out.
@@ -301,21 +232,6 @@ async fn closed_with_money(Call { app, .. }: Call) -> Result<Accounts, Problem> 
         accounts.extend(shown.map(|shown| Account { closed: Some(closed), ..shown }));
     }
     Ok(Accounts { accounts, next: None })
-}
-
-/// The customers of devices whose number has this in it. Other texts than numbers cost nothing.
-async fn with_device_like(app: &Service, typed: &str) -> Result<BTreeSet<CustomerId>, Problem> {
-    let is_number = typed.chars().all(|it| it.is_ascii_hexdigit() || it == '-');
-    if typed.is_empty() || !is_number {
-        return Ok(BTreeSet::new());
-    }
-    let all = app.bank.ask(|bank| {
-        let of = |customer| devices(bank, customer).into_iter().map(move |it| (it, *customer));
-        bank.customers().keys().flat_map(of).collect::<Vec<_>>()
-    });
-    // The bank goes on while they are written out.
-    let found = all.await?.into_iter().filter(|(device, _)| device.to_string().contains(typed));
-    Ok(found.map(|(_, customer)| customer).collect())
 }
 
 pub(super) async fn show_account(
@@ -338,7 +254,7 @@ pub(super) async fn show_account(
 }
 
 /// The devices of a customer.
-fn devices(bank: &Bank, customer: &CustomerId) -> Vec<AuthorId> {
+pub(super) fn devices(bank: &Bank, customer: &CustomerId) -> Vec<AuthorId> {
     let held = bank.customers().get(customer).map(|held| held.authors.iter());
     let keys = held.into_iter().flatten();
     keys.map(|key| AuthorId { bank: bank.number(), key: *key }).collect()
@@ -359,6 +275,8 @@ pub(crate) fn render(bank: &Bank, customer: &CustomerId, row: &AccountRow) -> Ac
     let owes = u64::try_from(-owed).unwrap_or(0);
     Account {
         account: customer.to_string(),
+        number: Number::of(customer).to_string(),
+        details: None,
         name: row.name.clone(),
         currency: currency.code(),
         balance_minor: held(Held::Customer(*customer)),

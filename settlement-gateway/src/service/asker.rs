@@ -49,19 +49,24 @@ impl Asker {
 
 impl Caller for Asker {
     type Role = Role;
-    const READER: Role = Role::Support;
+    const READER: Role = Role::Auditor;
 
     fn may(&self, command: &Command) -> Result<(), Problem> {
         let refused = |detail: &str| Err(Problem::forbidden(detail).because("not-allowed"));
+        if self.role() == Role::Auditor && command.is_change {
+            return refused("an auditor reads, and changes nothing");
+        }
         if !self.is_staff() || command.is_direct {
             return Ok(());
         }
         if command.is_change {
             return refused("post it to /v1/deeds, with a reason");
         }
-        if self.role() < command.role {
-            return refused("this has everybody's names in it: an admin can read it");
+        let reads_as = if self.role() == Role::Auditor { Role::Reviewer } else { self.role() };
+        match command.role {
+            role if reads_as >= role => Ok(()),
+            Role::Admin => refused("this has everybody's names in it: an admin can read it"),
+            _ => refused("this has everybody's names in it: a reviewer or an auditor can save it"),
         }
-        Ok(())
     }
 }

@@ -1,7 +1,7 @@
 //! The audit of the running bank's books: one at a time, and only while somebody waits for the answer.
 
-use super::blocking;
 use super::command::{Call, Command, read};
+use super::{Service, blocking};
 use crate::audit;
 use crate::problem::Problem;
 use crate::wire::books::Audit;
@@ -43,6 +43,10 @@ impl Turn {
 }
 
 async fn audit(Call { app, .. }: Call) -> Result<Audit, Problem> {
+    now(&app).await
+}
+
+pub(super) async fn now(app: &Service) -> Result<Audit, Problem> {
     let (journal, network, number) = (Arc::clone(&app.journal), app.network, app.number);
     // The bank goes on meanwhile: what it held at one moment is compared with events up to then.
     let held = app.bank.ask(|bank| (bank.events(), bank.journal_head())).await?;

@@ -1,5 +1,5 @@
 //! What the staff writes beside money that it moves: what it is for, and the number of the paper slip. Both stand on the
-//! customer's statement.
+//! customer's statement. And the references of corrections, by which the books alone tell them from cash.
 
 use super::accounts;
 use crate::problem::Problem;
@@ -9,6 +9,24 @@ use hundi_node::money::plain_digit;
 const MEMO_CHARS_MAX: usize = 140;
 /// Letters of a slip's number.
 const SLIP_CHARS_MAX: usize = 40;
+
+/// How the references of corrections begin. All others are random or hashes.
+const CORRECTS: [u8; 8] = *b"corrects";
+
+/// The reference of a correction: each sum is corrected under 0, then under 1, and so on.
+pub(super) fn correction(of: &[u8; 16], number: u8) -> [u8; 16] {
+    let mut reference = [number; 16];
+    reference[..8].copy_from_slice(&CORRECTS);
+    reference[8..15].copy_from_slice(&blake3::derive_key("hundi 2026 corrected cash", of)[..7]);
+    reference
+}
+
+/// Of a correction the reference of the first one for the same cash; none of anything else.
+pub(super) fn first_correction(reference: &[u8; 16]) -> Option<[u8; 16]> {
+    let mut first = *reference;
+    first[15] = 0;
+    reference.starts_with(&CORRECTS).then_some(first)
+}
 
 /// What a payment is for, as a line of text.
 pub(crate) fn memo(text: Option<String>) -> Result<Option<String>, Problem> {

@@ -6,6 +6,7 @@ use super::customer::Me;
 use super::customer::key::Kind;
 use super::{COMMANDS, Service, reference};
 use crate::problem::{self, Asked, Body, Problem, Whole};
+use crate::wire::deeds::Waits;
 use crate::wire::staff::Role;
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -73,7 +74,9 @@ pub(crate) struct Command<By: Caller = Asker> {
     pub(crate) is_change: bool,
     /// What a customer does by it, if it takes a key.
     pub(crate) keyed: Option<Kind>,
-    /// Whether the staff asks for a change as it is: it is about nothing but a deed, or a file that is only read.
+    /// Whether a customer tries to pay by it: a refusal is kept, for whoever is asked about it.
+    pub(crate) pays: bool,
+    /// Whether the staff asks for a change as it is: it is about nothing but a deed, a call, or a file that is only read.
     pub(crate) is_direct: bool,
     /// Whether it always takes two people. Else two decide about large sums alone.
     pub(crate) takes_two: bool,
@@ -83,9 +86,19 @@ pub(crate) struct Command<By: Caller = Asker> {
     is_for_reviewers: fn(&Value) -> bool,
     /// To which account or customer somebody gets access by it: whoever has that pays online.
     pub(crate) opens: fn(&str, &Value) -> Option<String>,
+    /// Why it waits for a colleague, where that depends on more than its body.
+    pub(super) judge: Option<Judge>,
     reads: fn(&[u8]) -> bool,
     run: Run<By>,
 }
+
+/// Takes who asks, what the path names, and the body.
+type Judge = for<'a> fn(
+    &'a Service,
+    &'a Asker,
+    &'a str,
+    &'a Value,
+) -> BoxFuture<'a, Result<Option<Waits>, Problem>>;
 
 /// Reads what came with the request, and begins.
 type Run<By> = Box<dyn Fn(Call<By>, Vec<u8>) -> Result<Answer, Problem> + Send + Sync>;
@@ -206,6 +219,8 @@ impl<By: Caller> Command<By> {
             role: By::READER,
             is_change: false,
             keyed: None,
+            pays: false,
+            judge: None,
             is_direct: false,
             takes_two: false,
             can_be_repeated: true,
@@ -249,6 +264,11 @@ impl Command<Me> {
     pub(super) fn keyed(self, kind: Kind) -> Self {
         Self { keyed: Some(kind), ..self }
     }
+
+    /// The same, by which a customer tries to pay.
+    pub(super) fn pays(self) -> Self {
+        Self { pays: true, ..self }
+    }
 }
 
 impl Command {
@@ -275,6 +295,11 @@ impl Command {
     /// The same, which gives somebody access to an account.
     pub(super) fn opens(self, opens: fn(&str, &Value) -> Option<String>) -> Self {
         Self { opens, ..self }
+    }
+
+    /// The same, with a rule of its own for when a colleague has to agree.
+    pub(super) fn judged_by(self, judge: Judge) -> Self {
+        Self { judge: Some(judge), ..self }
     }
 
     /// Whether it takes that body.

@@ -3,6 +3,7 @@
 pub(crate) mod accounts;
 pub(super) mod allowed;
 pub(crate) mod contacts;
+mod details;
 pub(crate) mod devices;
 pub(crate) mod guardians;
 pub(crate) mod key;
@@ -20,7 +21,8 @@ use crate::clock::now;
 use crate::passkeys::Owner;
 use crate::problem::Problem;
 use crate::register::holders::{self, Holder, State as Standing};
-use crate::register::{Register, logins as known, notes};
+use crate::register::switches::DEVICE_TIER;
+use crate::register::{self, Register, logins as known, notes};
 use crate::store::{AccountRow, StoreError};
 use allowed::Bounds;
 use blake3::Hash;
@@ -34,6 +36,7 @@ pub(crate) static COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
     let subjects = [
         accounts::commands(),
         contacts::commands(),
+        details::commands(),
         devices::commands(),
         guardians::commands(),
         payments::commands(),
@@ -101,6 +104,8 @@ pub(crate) struct Customer {
     /// Only statements have them.
     closed: Vec<(CustomerId, AccountRow)>,
     bounds: Bounds,
+    /// Whether nothing is paid from the accounts.
+    is_paused: bool,
 }
 
 impl Customer {
@@ -113,7 +118,8 @@ impl Customer {
     /// Whoever logs in by a device alone adds no passkey: it would outlive a device that is lost.
     pub(crate) fn owner(&self) -> Option<Owner> {
         let Holder { phone, name, .. } = self.holder.as_ref().filter(|_| self.is_owner)?;
-        let (who, login) = (self.key.clone(), phone.as_str().to_owned());
+        let login = Some(phone.as_str()).filter(|it| !it.is_empty()).unwrap_or(name);
+        let (who, login) = (self.key.clone(), login.to_owned());
         Some(Owner { who, login, name: name.clone() })
     }
 
@@ -136,7 +142,11 @@ impl Customer {
     pub(crate) fn told(&self) -> Told {
         Told {
             name: self.name(),
-            phone: self.holder.as_ref().map(|holder| holder.phone.as_str().to_owned()),
+            phone: self
+                .holder
+                .as_ref()
+                .map(|holder| holder.phone.as_str().to_owned())
+                .filter(|it| !it.is_empty()),
             tier: self.tier(),
             payment_max: self.payment_max(),
             pays_from: self.bounds.pays_from.filter(|from| *from > now()),
@@ -145,7 +155,7 @@ impl Customer {
 
     /// The own account that a request names, or the first one: what a program asks for means the same when the customer gets
     /// another account.
-    fn account(&self, text: Option<&str>) -> Result<&(CustomerId, AccountRow), Problem> {
+    pub(super) fn account(&self, text: Option<&str>) -> Result<&(CustomerId, AccountRow), Problem> {
         let none = || Problem::conflict("you have no account yet").because("no-account");
         let Some(text) = text else { return self.accounts.first().ok_or_else(none) };
         let wanted: CustomerId = parse(text, "account")?;
@@ -154,9 +164,6 @@ impl Customer {
         own.ok_or_else(|| Problem::not_found("you have no such account").because("no-account"))
     }
 }
-
-/// The tier of whoever joined with a device, at the bank's own counter.
-const DEVICE_TIER: u8 = 2;
 
 /// The most that one payment may be for each tier, in major units; none is no bound.
 const PAYMENT_MAX: [Option<u64>; 4] = [Some(500), Some(10_000), Some(100_000), None];
@@ -202,8 +209,20 @@ pub(crate) async fn logged_in(app: &Service, token: Option<&str>) -> Result<Me, 
         for customer in customers.into_iter().filter(|it| !is_open(it)) {
             closed.extend(register.account(&customer)?.map(|row| (customer, row)));
         }
-        let login = token;
-        Ok(Some(Arc::new(Customer { key, login, is_owner, holder, accounts, closed, bounds })))
+        let (login, mut is_paused) = (token, false);
+        for (account, _) in &accounts {
+            is_paused |= register::details::paused(register, account)?.is_some();
+        }
+        Ok(Some(Arc::new(Customer {
+            key,
+            login,
+            is_owner,
+            holder,
+            accounts,
+            closed,
+            bounds,
+            is_paused,
+        })))
     });
     let customer = found.await?.ok_or_else(unknown)?;
     app.counter.logins.keep(token, (changes, Arc::clone(&customer)));

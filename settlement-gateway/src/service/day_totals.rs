@@ -1,10 +1,12 @@
 //! What events add up to, day by day.
 
-use crate::own;
+use super::cash;
+use super::owners::Owners;
 use crate::recovered::Recovered;
 use crate::wire::days::{Day, Figures, Hour, HourFigures};
 use crate::zone::Zone;
-use hundi_journal::account::Account;
+use crate::{own, words};
+use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::event::{Change, Event};
 use hundi_journal::hold::Pot;
 use hundi_journal::input::is_part;
@@ -15,6 +17,7 @@ use hundi_ledger::id::{AuthorId, Hash, NetworkId};
 use hundi_ledger::money::Currency;
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::entry::{Class, Header};
+use hundi_node::money::decimals;
 use jiff::civil::Date;
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
@@ -25,7 +28,10 @@ const QUARTER: u64 = 900;
 /// What happened on one day.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct DayTotals {
-    rejected: u64,
+    /// By their outcomes.
+    rejected: BTreeMap<&'static str, u64>,
+    active: u64,
+    sizes: BTreeMap<Currency, [u64; 5]>,
     currencies: BTreeMap<Currency, Figures>,
     /// What had happened before the books were lost.
     recovered: BTreeMap<Currency, Figures>,
@@ -34,10 +40,21 @@ pub(crate) struct DayTotals {
     pub(crate) last: u64,
 }
 
+/// What is remembered until a day is over.
+#[derive(Debug, Default)]
+struct Today {
+    date: Date,
+    /// Whether cash came in, by the reference of its first correction.
+    cash: BTreeMap<[u8; 16], bool>,
+    active: BTreeSet<CustomerId>,
+}
+
 /// Days, as events are added in their order.
 #[derive(Debug, Default)]
 pub(crate) struct Totals {
     pub(crate) days: BTreeMap<Date, DayTotals>,
+    pub(crate) owners: Owners,
+    today: Today,
     /// The quarter of an hour of the last event, and where that is.
     at: Option<(u64, Date, u8)>,
     /// Entries without an outcome that pay nobody: those by which devices ask for a limit, or end one.
@@ -72,6 +89,9 @@ impl Totals {
                 _ => false,
             };
         let is_recall = self.is_recall(event);
+        if self.today.date != day {
+            self.today = Today { date: day, ..Today::default() };
+        }
         let day = self.days.entry(day).or_default();
         match &event.change {
             Change::EntryReceived { header, .. } if header.header.kind.class() != Class::Money => {
@@ -91,13 +111,13 @@ impl Totals {
                         Outcome::Settled | Outcome::Contested | Outcome::Returned
                     ) =>
             {
-                day.rejected += 1;
+                *day.rejected.entry(words::outcome(*outcome)).or_default() += 1;
             }
             _ => {}
         }
         match is_recall {
             true => day.last = event.number,
-            false => day.add(event, hour, is_recovered),
+            false => day.add((event, hour), is_recovered, (&mut self.today, &self.owners)),
         }
     }
 
@@ -225,14 +245,59 @@ fn count(figures: &mut Figures, transaction: &Transaction, change: &Change) -> O
     None
 }
 
+/// Among which payments one of that sum is counted: below 10, below 100, and so on.
+fn size(minor: u64, currency: Currency) -> usize {
+    let major = minor / 10_u64.pow(decimals(currency));
+    major.checked_ilog10().unwrap_or(0).min(4) as usize
+}
+
+impl Today {
+    /// Counts a transaction if it is a correction: of today's cash the right sum stands in the place of the wrong one.
+    fn corrects(&mut self, figures: &mut Figures, transaction: &Transaction) -> bool {
+        let (Key::Operation(reference), [from, to]) = (transaction.key(), transaction.postings())
+        else {
+            return false;
+        };
+        let is_in = from.account == Account::Nostro;
+        if !is_in && to.account != Account::Nostro {
+            return false;
+        }
+        let Some(first) = cash::first_correction(&reference) else {
+            self.cash.insert(cash::correction(&reference, 0), is_in);
+            return false;
+        };
+        let minor = from.amount.minor().cast_signed();
+        let given = if is_in { minor } else { -minor };
+        match self.cash.get(&first) {
+            Some(true) => figures.in_minor = figures.in_minor.saturating_add_signed(given),
+            Some(false) => figures.out_minor = figures.out_minor.saturating_add_signed(-given),
+            None => figures.corrected_minor += given,
+        }
+        true
+    }
+}
+
 impl DayTotals {
-    fn add(&mut self, event: &Event, hour: u8, is_recovered: bool) {
+    fn add(
+        &mut self,
+        (event, hour): (&Event, u8),
+        is_recovered: bool,
+        (today, owners): (&mut Today, &Owners),
+    ) {
         self.last = event.number;
         let figures = if is_recovered { &mut self.recovered } else { &mut self.currencies };
         for transaction in &event.transactions {
             let currency = transaction.currency();
-            let paid = count(figures.entry(currency).or_default(), transaction, &event.change);
-            if let Some(paid) = paid.filter(|_| !is_recovered) {
+            let figures = figures.entry(currency).or_default();
+            if today.corrects(figures, transaction) {
+                continue;
+            }
+            if let Some(paid) = count(figures, transaction, &event.change).filter(|_| !is_recovered)
+            {
+                let people = transaction.postings().iter().filter_map(|it| owners.of(&it.account));
+                today.active.extend(people.filter(|it| Pot::of(it).is_none()));
+                self.active = today.active.len() as u64;
+                self.sizes.entry(currency).or_default()[size(paid, currency)] += 1;
                 let of_hour = self.hours.entry(hour).or_default().entry(currency).or_default();
                 of_hour.payments += 1;
                 of_hour.paid_minor += paid;
@@ -260,7 +325,10 @@ impl DayTotals {
         let refunded = came.refunded_minor + went.refunded_minor;
         figures.refunded_minor = figures.refunded_minor.saturating_sub(refunded);
         self.currencies.retain(|_, figures| *figures != Figures::default());
-        self.rejected += 1;
+        *self.rejected.entry(words::outcome(Outcome::RejectedRefused)).or_default() += 1;
+        if let (Some(minor), Some(sizes)) = (minor, self.sizes.get_mut(&currency)) {
+            sizes[size(minor, currency)] = sizes[size(minor, currency)].saturating_sub(1);
+        }
         let of_hour = self.hours.get_mut(&hour).and_then(|all| all.get_mut(&currency));
         if let (Some(minor), Some(of_hour)) = (minor, of_hour) {
             of_hour.payments = of_hour.payments.saturating_sub(1);
@@ -281,7 +349,10 @@ impl DayTotals {
             date: date.to_string(),
             closed: None,
             closed_by: None,
-            rejected: self.rejected,
+            rejected: self.rejected.values().sum(),
+            refused: self.rejected.iter().map(|(why, count)| ((*why).to_owned(), *count)).collect(),
+            active: Some(self.active),
+            sizes: self.sizes.iter().map(|(it, sizes)| (it.code(), *sizes)).collect(),
             incomplete: false,
             currencies: by_code(&self.currencies),
             recovered: by_code(&self.recovered),
@@ -293,7 +364,6 @@ impl DayTotals {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use hundi_journal::account::CustomerId;
     use hundi_ledger::id::{AuthorId, BankNumber, Hash, PublicKey, Serial};
     use hundi_ledger::money::Amount;
 
@@ -341,6 +411,25 @@ mod tests {
         assert_eq!((days[1].date.as_str(), of(&days[1])), ("2026-12-22", second));
         assert_eq!(days[1].hours.iter().map(|it| it.hour).collect::<Vec<_>>(), [0, 1]);
         assert_eq!(totals.days.values().map(|day| day.last).collect::<Vec<_>>(), [2, 6]);
+    }
+
+    #[test]
+    fn a_correction_is_no_cash() {
+        let (midnight, asha) = (1_797_897_600, Account::Customer(CustomerId([1; 16])));
+        let corrects = |of, number| Key::Operation(cash::correction(&[of; 16], number));
+        let mut totals = Totals::default();
+        for event in [
+            event(1, midnight - 4, Key::Operation([1; 16]), Account::Nostro, asha, 5_000),
+            event(2, midnight - 3, corrects(1, 0), asha, Account::Nostro, 4_500),
+            event(3, midnight - 2, Key::Operation([2; 16]), asha, Account::Nostro, 20),
+            event(4, midnight - 1, corrects(2, 0), asha, Account::Nostro, 180),
+            event(5, midnight, corrects(1, 1), asha, Account::Nostro, 50),
+        ] {
+            totals.add(&NetworkId([0; 32]), &Zone::default(), &Recovered::default(), &event);
+        }
+        let days = totals.days.iter().map(|(date, day)| day.told(*date).currencies["INR"]);
+        let sums: Vec<_> = days.map(|it| (it.in_minor, it.out_minor, it.corrected_minor)).collect();
+        assert_eq!(sums, [(500, 200, 0), (0, 0, -50)]);
     }
 
     #[test]

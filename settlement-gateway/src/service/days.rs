@@ -3,10 +3,12 @@
 use super::Service;
 use super::command::{Call, Command, act, find, read as one};
 use super::day_totals::{DayTotals, Totals};
+use super::owners::Owners;
 use crate::clock::now;
 use crate::problem::Problem;
 use crate::recovered::Recovered;
 use crate::register::Register;
+use crate::register::calls;
 use crate::register::notes::{self, ClosedDay};
 use crate::store::{JournalStore, StoreError};
 use crate::wire::days::{Day, Days};
@@ -32,9 +34,13 @@ pub(super) fn commands() -> Vec<Command> {
 /// Days in one answer.
 const DAYS_MAX: i32 = 31;
 
-/// What the gateway has added up since it started: every event from the beginning of one day on.
+/// How many attempts to pay online were refused, by why.
+type Reasons = BTreeMap<String, u64>;
+
+/// What the gateway has added up since it started: every event from the beginning of one day on; and the refusals of days that are
+/// over, by the day and its beginning.
 #[derive(Debug, Default)]
-pub(crate) struct Known(Mutex<Read>);
+pub(crate) struct Known(Mutex<Read>, Mutex<BTreeMap<(Date, u64), Reasons>>);
 
 #[derive(Debug, Default)]
 struct Read {
@@ -65,7 +71,9 @@ impl Read {
             // Long books are read once: whoever asks for older days has all of it added up anew.
             let next = journal.first_since(zone.begins(from), events)?;
             let (from, recovered) = (Some(from), recovered.clone());
-            *self = Self { from, next, zone: zone.clone(), recovered, totals: Totals::default() };
+            let mut totals = Totals::default();
+            totals.owners = self.totals.owners.clone();
+            *self = Self { from, next, zone: zone.clone(), recovered, totals };
         }
         let Self { next, totals, recovered, .. } = self;
         journal.read(*next, &mut |event| {
@@ -122,6 +130,8 @@ async fn read(app: &Arc<Service>, zone: &Zone, from: Date, to: Date) -> Result<V
 #[derive(Debug, Default)]
 struct Open {
     totals: BTreeMap<Date, DayTotals>,
+    /// Attempts to pay online, by why they were refused.
+    refused: BTreeMap<Date, Reasons>,
     recovered: Recovered,
 }
 
@@ -131,25 +141,56 @@ impl Open {
         let totals = self.totals.remove(&date).unwrap_or_default();
         let end = zone.begins(zone::next(date)).saturating_sub(1);
         let incomplete = self.recovered.lacked(end).is_some();
-        (Day { incomplete, ..totals.told(date) }, totals.last)
+        let mut day = Day { incomplete, ..totals.told(date) };
+        day.refused.extend(self.refused.remove(&date).unwrap_or_default());
+        (day, totals.last)
     }
+}
+
+/// The refusals of every day since one, as far as they are kept. Days that are over are read once.
+async fn refused(
+    app: &Service,
+    zone: &Zone,
+    from: Date,
+) -> Result<BTreeMap<Date, Reasons>, Problem> {
+    let known = || app.desk.days.1.lock().unwrap_or_else(PoisonError::into_inner);
+    let (today, key) = (zone.day(now()), |day| (day, zone.begins(day)));
+    let mut days =
+        zone::days(from.max(zone.day(now().saturating_sub(calls::KEPT_SECONDS))), today).peekable();
+    let mut all = BTreeMap::new();
+    while let Some((day, counted)) =
+        days.peek().and_then(|day| Some((*day, known().get(&key(*day))?.clone())))
+    {
+        all.insert(day, counted);
+        days.next();
+    }
+    let Some(since) = days.peek().map(|day| zone.begins(*day)) else { return Ok(all) };
+    for refusal in app.registered(move |register| calls::refusals_since(register, since)).await? {
+        *all.entry(zone.day(refusal.at)).or_default().entry(refusal.code).or_default() += 1;
+    }
+    // One that succeeds within a minute is taken back.
+    let over = days.filter(|day| *day < zone.day(now().saturating_sub(3_600)));
+    known().extend(over.map(|day| (key(day), all.get(&day).cloned().unwrap_or_default())));
+    Ok(all)
 }
 
 /// What every day since one adds up to.
 async fn follow(app: &Arc<Service>, zone: &Zone, from: Date) -> Result<Open, Problem> {
     let (shared, zone) = (Arc::clone(app), zone.clone());
     let (events, past) = app.bank.ask(|bank| (bank.events(), bank.past().clone())).await?;
-    let recovered = Recovered::of(app).await?;
+    let (recovered, owners) = (Recovered::of(app).await?, Owners::now(app).await?);
+    let refused = refused(app, &zone, from).await?;
     let read = app.stored(move |journal| {
         let mut known = shared.desk.days.0.lock().unwrap_or_else(PoisonError::into_inner);
         let place = (&shared.network, &zone);
+        known.totals.owners = owners;
         known.follow(journal, place, from, (events, &recovered))?;
         let about =
             |entry: &Hash| past.about(&shared.network, &Topic::Entry(*entry), u64::MAX, usize::MAX);
         known.totals.take_back(place.1, &recovered, events, about);
         journal.sound()?;
         let totals = known.totals.days.range(from..).map(|(date, day)| (*date, day.clone()));
-        Ok(Open { totals: totals.collect(), recovered })
+        Ok(Open { totals: totals.collect(), refused, recovered })
     });
     read.await
 }

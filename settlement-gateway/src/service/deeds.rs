@@ -6,16 +6,17 @@
 
 use super::asker::Asker;
 use super::command::{Call, Command, Takes, act, change, find as search, find_change, read};
+use super::days::parse_day;
 use super::invitations::usual_currency;
-use super::judge::{is_in_parts, judge, sum, words};
-use super::{Service, about, cash, parse};
+use super::judge::{is_in_parts, judge, words};
+use super::{Service, about, cash, outcomes, parse};
 use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::deeds::{self, Wanted};
 use crate::register::{Register, staff};
 use crate::wire;
 use crate::wire::deeds::{Ask, Check, Checked, Deed as Told, Deeds, Judge, State as Became, Waits};
-use crate::wire::staff::Role::Support;
+use crate::wire::staff::Role::{Reviewer, Support, Teller};
 use hundi_journal::account::CustomerId;
 use hundi_node::pasted;
 use serde::Deserialize;
@@ -35,6 +36,13 @@ pub(super) fn commands() -> Vec<Command> {
         change(Support, "/v1/deeds/check", "Ask whether one would wait for a colleague.", check)
             .directly(),
         act(Support, "/v1/deeds/{id}/again", "Finish a deed that was cut off.", again).directly(),
+        act(
+            Support,
+            "/v1/deeds/{id}/seen",
+            "Note that one has seen what a colleague decided.",
+            seen,
+        )
+        .directly(),
     ]
 }
 
@@ -121,7 +129,7 @@ async fn check(
     let mut ask = Ask { path, body, reason: String::new() };
     let (deed, _, waits) = draft(&app, &asker, &mut ask).await?;
     let waits = match waits {
-        None if asker.is_staff() && is_in_parts(&app, &deed).await? => Some(Waits::Parts),
+        None if asker.is_staff() && is_in_parts(&app, &asker, &deed).await? => Some(Waits::Parts),
         waits => waits,
     };
     Ok(Checked { waits })
@@ -158,7 +166,7 @@ async fn ask(Call { app, by: asker, .. }: Call, mut ask: Ask) -> Result<Told, Pr
     let waits = match waits {
         // What the request does not take is refused at once, and keeps no colleague busy.
         Some(Waits::Sum) | None if !is_taken => None,
-        None if asker.is_staff() && is_in_parts(&app, &kept).await? => Some(Waits::Parts),
+        None if asker.is_staff() && is_in_parts(&app, &asker, &kept).await? => Some(Waits::Parts),
         waits => waits,
     };
     let Some(waits) = waits else { return carry_out(&app, &asker, kept).await };
@@ -229,8 +237,12 @@ async fn find(app: &Service, id: &str) -> Result<deeds::Deed, Problem> {
 /// Fails if somebody may not do what a deed asks for.
 fn check_role(asker: &Asker, deed: &deeds::Deed) -> Result<(), Problem> {
     let body = serde_json::from_str(&deed.body).ok();
-    let need =
-        find_change(&deed.path).zip(body).map(|((command, _), body)| command.role_for(&body));
+    let need = find_change(&deed.path).zip(body).map(|((command, _), body)| {
+        // What one teller may not do alone, or a rule of its own has held back, an equal does not allow.
+        let is_above =
+            deed.who != asker.login() && (command.role == Teller || command.judge.is_some());
+        command.role_for(&body).max(if is_above { Reviewer } else { Support })
+    });
     if need.is_some_and(|need| asker.role() >= need) {
         return Ok(());
     }
@@ -266,11 +278,27 @@ async fn second(Call { app, by: asker, at: id, .. }: Call, body: Judge) -> Resul
         }
         deeds::one(register, &number)
     });
-    match judged.await? {
-        Some(deed) if body.agree => carry_out(&app, &asker, deed).await,
-        Some(deed) => show_one(&app, &asker, deed).await,
-        None => Err(Problem::conflict("somebody has decided about this already: look at it again")),
+    let told = match judged.await? {
+        Some(deed) if body.agree => carry_out(&app, &asker, deed).await?,
+        Some(deed) => show_one(&app, &asker, deed).await?,
+        None => {
+            return Err(Problem::conflict(
+                "somebody has decided about this already: look at it again",
+            ));
+        }
+    };
+    if !is_own {
+        outcomes::note(&app, number, &told).await?;
     }
+    Ok(told)
+}
+
+async fn seen(Call { app, by: asker, at: id, .. }: Call) -> Result<Told, Problem> {
+    let deed = find(&app, &id).await?;
+    if deed.who == asker.login() {
+        outcomes::forget(&app, deed.id).await?;
+    }
+    show_one(&app, &asker, deed).await
 }
 
 /// Carries out once more what the gateway may not have finished.
@@ -299,6 +327,15 @@ pub(crate) struct Which {
     slip: Option<String>,
     /// Only those that this login has asked for; `-` for what was done by commands on the gateway's machine.
     by: Option<String>,
+    /// The same, and those that it has decided.
+    with: Option<String>,
+    /// Only those that were asked for on that day of the bank or later: `2026-12-01`.
+    from: Option<String>,
+    /// Only those until that day.
+    to: Option<String>,
+    /// Only one's own that a colleague has decided, until they are `seen`; all at once, whatever else is asked for.
+    #[serde(default)]
+    unseen: bool,
     /// Only older ones: `next` of the page before.
     before: Option<u64>,
     /// So many at most.
@@ -306,7 +343,16 @@ pub(crate) struct Which {
 }
 
 async fn list(Call { app, by: asker, .. }: Call, which: Which) -> Result<Deeds, Problem> {
-    let Which { state, about, slip, by, before, limit } = which;
+    let Which { state, about, slip, by, with, from, to, unseen, before, limit } = which;
+    if unseen {
+        let found = outcomes::unseen(&app, &asker).await?;
+        let deeds = render_all(&app, &asker, found).await?.into_iter();
+        return Ok(Deeds { deeds: deeds.map(|it| Told { unseen, ..it }).collect(), next: None });
+    }
+    let begins = |day| app.desk.rules.zone.begins(day).saturating_mul(1_000_000);
+    let since = from.as_deref().map(parse_day).transpose()?.map_or(0, begins);
+    let until =
+        to.as_deref().map(parse_day).transpose()?.and_then(|to| to.tomorrow().ok()).map(begins);
     let limit = limit.unwrap_or(DEEDS_MAX);
     if !(1..=DEEDS_MAX).contains(&limit) {
         return Err(Problem::input(format!("a list has 1 to {DEEDS_MAX} deeds: ask for the rest")));
@@ -319,9 +365,11 @@ async fn list(Call { app, by: asker, .. }: Call, which: Which) -> Result<Deeds, 
     let slip = slip.map(|slip| cash::slip(&slip).map(|slip| format!("\"slip\":\"{slip}\"")));
     let about = slip.transpose()?.unwrap_or(about);
     let wanted = Wanted {
-        before: before.map_or(i64::MAX as u64, |before| before.min(i64::MAX as u64)),
+        before: before.into_iter().chain(until).fold(i64::MAX as u64, u64::min),
+        since,
         state: state.map_or(String::new(), |state| state.name().to_owned()),
         who: by.unwrap_or_default(),
+        with: with.unwrap_or_default(),
         about,
         limit,
     };
@@ -332,7 +380,8 @@ async fn list(Call { app, by: asker, .. }: Call, which: Which) -> Result<Deeds, 
 
 async fn show(Call { app, by: asker, at: id, .. }: Call) -> Result<Told, Problem> {
     let deed = find(&app, &id).await?;
-    show_one(&app, &asker, deed).await
+    let number = deed.id;
+    outcomes::with_paper(&app, &asker, number, show_one(&app, &asker, deed).await?).await
 }
 
 async fn show_one(app: &Service, asker: &Asker, deed: deeds::Deed) -> Result<Told, Problem> {
@@ -340,7 +389,7 @@ async fn show_one(app: &Service, asker: &Asker, deed: deeds::Deed) -> Result<Tol
     shown.ok_or_else(|| Problem::not_found("there is no such deed"))
 }
 
-async fn render_all(
+pub(super) async fn render_all(
     app: &Service,
     asker: &Asker,
     deeds: Vec<deeds::Deed>,
@@ -349,14 +398,19 @@ async fn render_all(
     let mut told: Vec<Told> = deeds.into_iter().map(|deed| render(deed, asker, &names)).collect();
     let accounts = about::accounts(app, told.iter().map(|it| (&*it.path, &it.body))).await?;
     // Whoever is invited has no account yet, and the bank may choose the currency.
-    let is_open = |deed: &Told| sum(&deed.body) > 0 && deed.body["currency"].is_null();
+    let has_sum = |body: &Value| {
+        body.as_object().is_some_and(|it| it.keys().any(|name| name.ends_with("_minor")))
+    };
+    let is_open = |deed: &Told| has_sum(&deed.body) && deed.body["currency"].is_null();
     let usual = match told.iter().zip(&accounts).any(|(it, of)| of.is_none() && is_open(it)) {
         true => usual_currency(app).await.ok(),
         false => None,
     };
     for (deed, account) in told.iter_mut().zip(accounts) {
         let Some((customer, row)) = account else {
-            deed.currency = usual.filter(|_| is_open(deed)).map(|it| it.code());
+            let answered =
+                deed.answer.as_ref().and_then(|it| it["currency"].as_str()).map(str::to_owned);
+            deed.currency = answered.or(usual.map(|it| it.code())).filter(|_| is_open(deed));
             continue;
         };
         deed.account = Some(customer.to_string());
@@ -386,6 +440,7 @@ fn render(deed: deeds::Deed, asker: &Asker, names: &BTreeMap<String, String>) ->
     let problem = (deed.state != Became::Done).then(|| answer.clone()).flatten();
     Told {
         yours,
+        unseen: false,
         id: CustomerId(deed.id).to_string(),
         at: deed.asked / 1_000_000,
         by_name: name(&deed.who),

@@ -1,11 +1,13 @@
 //! What the bank has for its staff: how the desk is set up, and what it remembers.
 
-use super::{days, kept};
+use super::owners::Owners;
+use super::{crashes, days, kept};
 use crate::config;
 use crate::passkeys::Passkeys;
 use crate::passwords::Passwords;
 use crate::recovered;
 use std::net::SocketAddr;
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// See the module.
@@ -21,6 +23,8 @@ pub(crate) struct Desk {
     /// Counts changes of who may log in by what: whoever remembers logins asks again then.
     changes: AtomicU64,
     pub(super) days: days::Known,
+    pub(super) owners: Mutex<Owners>,
+    pub(crate) crashes: crashes::Reported,
     pub(crate) recovered: recovered::Known,
     /// Files of other banks and of phones that wait to be taken.
     pub(super) files: kept::Files,
@@ -37,6 +41,8 @@ impl Desk {
             passwords: Passwords::default(),
             changes: AtomicU64::new(0),
             days: days::Known::default(),
+            owners: Mutex::default(),
+            crashes: crashes::Reported::default(),
             recovered: recovered::Known::default(),
             files: kept::Files::default(),
         }
@@ -44,7 +50,7 @@ impl Desk {
 }
 
 impl Desk {
-    /// Notes that somebody logs in no more, or by something else, or that an account is called otherwise.
+    /// Notes that somebody logs in no more, or by something else, that an account is called otherwise, or that a switch was turned.
     pub(crate) fn logins_changed(&self) {
         self.changes.fetch_add(1, Ordering::Release);
     }

@@ -4,12 +4,13 @@ use super::accounts::find_open;
 use super::command::{Call, Command, act, change, find as search};
 use super::logins::LINK_SECONDS;
 use super::secret;
-use super::{Service, parse};
+use super::{Service, details, parse, random};
 use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::holders::{self, Holder, Phone, State as Standing};
-use crate::register::{Register, guardians, logins};
+use crate::register::{Register, details as persons, guardians, if_migrated, logins};
 use crate::store::{AccountRow, StoreError};
+use crate::wire::details::{Details, SetDetails};
 use crate::wire::holders::{AddHolder, Holder as Told, HolderLink, Holders, Person, Release, Tier};
 use crate::wire::staff::Role::{Reviewer, Support};
 use hundi_journal::account::CustomerId;
@@ -130,8 +131,13 @@ pub(super) async fn find(app: &Service, id: &str) -> Result<Holder, Problem> {
 /// Lets the holder of an account log in.
 async fn add(Call { app, .. }: Call, body: AddHolder) -> Result<HolderLink, Problem> {
     let (customer, row) = find_open(&app, &body.account).await?;
-    let phone = Phone::dialled(&body.phone, app.desk.rules.phone_country)
-        .ok_or_else(|| Problem::input("write the whole phone number, as in +91 98765 43210"))?;
+    let whole = || {
+        Problem::input("write the whole phone number, as in +91 98765 43210, or an e-mail address")
+    };
+    let phone = match body.phone.trim() {
+        "" if !body.email.trim().is_empty() => Phone::none(&customer.0),
+        phone => Phone::dialled(phone, app.desk.rules.phone_country).ok_or_else(whole)?,
+    };
     let holder = Holder {
         id: customer.0,
         phone,
@@ -141,8 +147,17 @@ async fn add(Call { app, .. }: Call, body: AddHolder) -> Result<HolderLink, Prob
         since: now(),
         state: Standing::Active,
     };
+    let email = Some(body.email.trim()).filter(|it| !it.is_empty());
+    let email = email.map(|it| details::email(it).ok_or_else(whole)).transpose()?;
+    let wanted = email.clone();
     let added = app.registered(move |register| {
         // First whose the account is: whoever is refused leaves nothing behind.
+        let person = persons::person(register, &customer)?;
+        if let Some(email) = wanted
+            && persons::owner(register, &email)?.is_some_and(|it| it != person)
+        {
+            return Ok(Err("this e-mail address is another customer's: if both are one person, merge them".to_owned()));
+        }
         let owner = holders::holder_of(register, &customer)?;
         let other = holders::by_phone(register, holder.phone.as_str())?;
         let known = match (owner, other) {
@@ -169,11 +184,17 @@ async fn add(Call { app, .. }: Call, body: AddHolder) -> Result<HolderLink, Prob
                 None => return Ok(Err("this phone number is somebody else's".to_owned())),
             },
         };
+        if let Some(first) = holders::held(register, &known.id)?.first() {
+            if_migrated(persons::merge(register, first, &customer))?;
+        }
         holders::hold(register, &known.id, &customer)?;
         let has_password = logins::password_of(register, &known.key())?.is_some();
         Ok(Ok((known, has_password)))
     });
     let (added, has_password) = added.await?.map_err(Problem::conflict)?;
+    if email.is_some() {
+        details::set(&app, customer, SetDetails { email, ..SetDetails::default() }).await?;
+    }
     app.desk.logins_changed();
     if has_password {
         // Another link would end the logins and passkeys that there are.
@@ -193,6 +214,7 @@ async fn add(Call { app, .. }: Call, body: AddHolder) -> Result<HolderLink, Prob
 async fn release(Call { app, at: id, .. }: Call, body: Release) -> Result<Told, Problem> {
     let holder = find(&app, &id).await?;
     let customer: CustomerId = parse(&body.account, "account")?;
+    let person = random()?;
     let released = app.registered(move |register| {
         let held = holders::held(register, &holder.id)?;
         if !held.contains(&customer) {
@@ -201,6 +223,7 @@ async fn release(Call { app, at: id, .. }: Call, body: Release) -> Result<Told, 
         if held.len() == 1 {
             return Ok(Err(format!("this is the only account of {}: end the login", holder.name)));
         }
+        if_migrated(persons::part(register, &customer, person))?;
         holders::release(register, &holder.id, &customer)?;
         Ok(Ok(render(register, holder)?))
     });
@@ -279,6 +302,13 @@ async fn end(Call { app, at: id, .. }: Call) -> Result<Told, Problem> {
     let holder = find(&app, &id).await?;
     let ended = app.registered(move |register| {
         let told = render(register, holder.clone())?;
+        // The bank still calls back on the number.
+        if let Some(first) =
+            holders::held(register, &holder.id)?.first().filter(|_| !told.phone.is_empty())
+        {
+            let with_phone = |held: &Details| Details { phone: told.phone.clone(), ..held.clone() };
+            if_migrated(persons::change(register, &persons::person(register, first)?, with_phone))?;
+        }
         holders::end(register, &holder.id)?;
         logins::shut_out(register, &holder.key(), now())?;
         Ok(Told { state: "ended".to_owned(), ..told })

@@ -4,18 +4,20 @@
 use super::asker::Asker;
 use super::command::find_change;
 use super::invitations::usual_currency;
-use super::{Service, about};
+use super::{Service, about, receipts};
 use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::deeds::{self, Deed, Wanted};
 use crate::register::holders;
 use crate::store::StoreError;
 use crate::wire::deeds::{State, Waits};
+use crate::wire::staff::Role;
 use hundi_journal::account::{Account, CustomerId};
 use hundi_ledger::money::Currency;
 use hundi_node::money::{decimals, parse_currency};
 use hundi_node::pasted;
 use serde_json::Value;
+use std::collections::BTreeMap;
 
 /// What the colleague reads, where the deed itself does not show why it waits.
 pub(super) fn words(waits: Waits) -> String {
@@ -45,14 +47,18 @@ pub(super) async fn judge(
         Some(Waits::Role)
     } else if command.takes_two {
         Some(Waits::Always)
+    } else if is_large(app, asker, path, body).await? {
+        Some(Waits::Sum)
+    } else if let Some(judge) = command.judge {
+        judge(app, asker, &at, body).await?
     } else {
-        is_large(app, path, body).await?.then_some(Waits::Sum)
+        None
     })
 }
 
 /// The largest sum that a request names, in minor units.
 pub(super) fn sum(body: &Value) -> u64 {
-    let sums = ["amount_minor", "limit_minor", "fund_minor", "guarantee_minor"];
+    let sums = ["amount_minor", "corrected_minor", "limit_minor", "fund_minor", "guarantee_minor"];
     sums.iter().filter_map(|name| body.get(name)?.as_u64()).max().unwrap_or(0)
 }
 
@@ -82,19 +88,26 @@ fn ends(account: &str, body: &Value) -> [Option<String>; 2] {
 const DEEDS_MAX: u64 = 500;
 
 /// Whether it moves that much by itself.
-async fn is_large(app: &Service, path: &str, body: &Value) -> Result<bool, Problem> {
+async fn is_large(app: &Service, asker: &Asker, path: &str, body: &Value) -> Result<bool, Problem> {
     let sum = sum(body);
     if sum == 0 {
         return Ok(false);
     }
     // Where no currency is known, the request is refused in its turn.
     let Some(currency) = currency(app, path, body).await? else { return Ok(false) };
-    Ok(sum > most(app, currency))
+    Ok(sum > most(app, asker.role(), currency))
 }
 
-/// The most that one moves alone, in minor units.
-fn most(app: &Service, currency: Currency) -> u64 {
-    app.desk.rules.second_person_above.saturating_mul(10_u64.pow(decimals(currency)))
+/// The most that somebody in a role moves alone, in major units.
+pub(super) fn alone(app: &Service, role: Role) -> u64 {
+    let rules = &app.desk.rules;
+    let of_teller = rules.teller_alone_up_to.filter(|_| role == Role::Teller);
+    rules.second_person_above.min(of_teller.unwrap_or(u64::MAX))
+}
+
+/// The same in minor units.
+pub(super) fn most(app: &Service, role: Role, currency: Currency) -> u64 {
+    alone(app, role).saturating_mul(10_u64.pow(decimals(currency)))
 }
 
 /// The currency of a request: that of its account or device, or as it says.
@@ -110,34 +123,75 @@ async fn currency(app: &Service, path: &str, body: &Value) -> Result<Option<Curr
 }
 
 /// Whether it does so with what went before it. The deed is kept by now: of two that come at once, each counts the other.
-pub(super) async fn is_in_parts(app: &Service, deed: &Deed) -> Result<bool, Problem> {
-    let own = moved_by(deed);
-    if own == 0 {
+pub(super) async fn is_in_parts(
+    app: &Service,
+    asker: &Asker,
+    deed: &Deed,
+) -> Result<bool, Problem> {
+    let body: Value = serde_json::from_str(&deed.body).map_err(Problem::conflict)?;
+    let mut own = Moved::by(deed);
+    if let Some(of) = own.corrects {
+        own.was = receipts::find(app, of).await?.map_or(own.minor, |cash| cash.amount_minor);
+    }
+    if own.minor == own.was {
         return Ok(false);
     }
-    let body: Value = serde_json::from_str(&deed.body).map_err(Problem::conflict)?;
     let Some(currency) = currency(app, &deed.path, &body).await? else { return Ok(false) };
     let zone = &app.desk.rules.zone;
     let since = zone.begins(zone.day(now())) * 1_000_000;
-    let ends = ends(&deed.account, &body);
-    let (number, who) = (deed.id, deed.who.clone());
-    let before = app.registered(move |register| {
+    let (ends, who) = (ends(&deed.account, &body), deed.who.clone());
+    let in_all = app.registered(move |register| {
         let mut most = 0;
         for about in ends.into_iter().flatten() {
             let (who, before) = (who.clone(), i64::MAX as u64);
-            let wanted = Wanted { before, state: String::new(), who, about, limit: DEEDS_MAX };
+            let wanted =
+                Wanted { before, since, who, about, limit: DEEDS_MAX, ..Wanted::default() };
             let found = deeds::list(register, &wanted)?;
-            if found.len() as u64 >= DEEDS_MAX && found.last().is_some_and(|it| it.asked >= since) {
+            if found.len() as u64 >= DEEDS_MAX {
                 // Nobody knows what was before them.
                 return Ok(u64::MAX);
             }
-            let of_today = found.into_iter();
-            let alone = of_today.filter(|it| it.id != number && it.asked >= since).filter(is_alone);
-            most = most.max(alone.map(|it| moved_by(&it)).fold(0, u64::saturating_add));
+            let before = found.iter().rev().filter(|it| it.id != own.deed && is_alone(it));
+            most = most.max(add_up(before.map(Moved::by).chain([own])));
         }
         Ok(most)
     });
-    Ok(before.await?.saturating_add(own) > most(app, currency))
+    Ok(in_all.await? > most(app, asker.role(), currency))
+}
+
+/// What a deed moves; or to what it corrects cash, and from what.
+#[derive(Clone, Copy)]
+struct Moved {
+    deed: [u8; 16],
+    corrects: Option<[u8; 16]>,
+    minor: u64,
+    was: u64,
+}
+
+impl Moved {
+    fn by(deed: &Deed) -> Self {
+        let [body, answer] = [&deed.body, &deed.answer]
+            .map(|it| serde_json::from_str::<Value>(it).unwrap_or_default());
+        let corrects =
+            body["of"].as_str().and_then(|of| pasted::parse::<CustomerId>(of).ok()).map(|of| of.0);
+        let was =
+            answer["corrections"].as_array().and_then(|all| all.last()?["was_minor"].as_u64());
+        let minor = body["corrected_minor"].as_u64().unwrap_or_else(|| moved(&body));
+        Self { deed: deed.id, corrects, minor, was: was.unwrap_or(0) }
+    }
+}
+
+/// What somebody has moved by deeds, oldest first. The right sum takes the place of a wrong one among them; a correction of
+/// other cash counts by its difference.
+fn add_up(deeds: impl Iterator<Item = Moved>) -> u64 {
+    let mut sums = BTreeMap::new();
+    for Moved { deed, corrects, minor, was } in deeds {
+        match corrects.filter(|of| sums.contains_key(of)) {
+            Some(of) => sums.insert(of, minor),
+            None => sums.insert(deed, minor.abs_diff(was)),
+        };
+    }
+    sums.into_values().fold(0, u64::saturating_add)
 }
 
 /// Why a deed waits, as its answer: the colleague reads it.
@@ -170,7 +224,9 @@ async fn opens_much(app: &Service, opened: Option<String>) -> Result<bool, Probl
         rows.into_iter().flatten().map(held).collect::<Vec<_>>()
     });
     let balances = balances.await?;
-    Ok(balances.into_iter().any(|(held, currency)| held > i128::from(most(app, currency))))
+    Ok(balances
+        .into_iter()
+        .any(|(held, currency)| held > i128::from(most(app, Role::Reviewer, currency))))
 }
 
 /// Whether it moved money, perhaps, and nobody else agreed to it.
@@ -178,6 +234,21 @@ fn is_alone(deed: &Deed) -> bool {
     matches!(deed.state, State::Done | State::Unclear) && deed.colleague.is_empty()
 }
 
-fn moved_by(deed: &Deed) -> u64 {
-    serde_json::from_str(&deed.body).map_or(0, |body| moved(&body))
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_correction_counts_in_the_place_of_own_cash_and_by_its_difference_otherwise() {
+        let moved = |deed, of: Option<u8>, was, minor| Moved {
+            deed: [deed; 16],
+            corrects: of.map(|it| [it; 16]),
+            minor,
+            was,
+        };
+        let own = [moved(1, None, 0, 5_000), moved(2, Some(1), 5_000, 500), moved(3, None, 0, 20)];
+        assert_eq!(add_up(own.into_iter()), 520);
+        let earlier = [moved(4, Some(8), 9_000, 0), moved(5, Some(9), 9_000, 0)];
+        assert_eq!(add_up(earlier.into_iter()), 18_000);
+    }
 }

@@ -101,6 +101,6 @@ pub(crate) fn me_of(app: &Service, asker: &Asker) -> Me {
         ends,
         bank: app.desk.bank.clone(),
         time_zone: rules.zone.name().to_owned(),
-        second_person_above: rules.second_person_above,
+        second_person_above: super::judge::alone(app, asker.role()),
     }
 }

@@ -4,7 +4,7 @@ use super::holds::find;
 use super::{Service, sales};
 use crate::own;
 use crate::problem::Problem;
-use crate::register::{Register, counter, holds, if_migrated};
+use crate::register::{Register, counter, deeds, holds, if_migrated};
 use crate::wire::payments::Payment;
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::Bank;
@@ -124,6 +124,7 @@ impl Paid {
             other_account: None,
             other_name: None,
             memo: None,
+            by_bank: false,
             request: None,
             refund_of: None,
             hold: None,
@@ -154,6 +155,7 @@ impl Paid {
                 other_account: Some(other.to_string()),
                 other_name: holds::name(register, &other, &own)?,
                 memo: if_migrated(counter::memo_of(register, &reference, &payer))?,
+                by_bank: deeds::is_one(register, &reference)?,
                 request: sales::request(&reference).map(|request| request.to_string()),
                 refund_of: returns.map(|id| CustomerId(id).to_string()),
                 hold,

@@ -194,6 +194,7 @@ fn render(payment: &Payment, owners: &BTreeMap<AuthorId, (CustomerId, String)>) 
         other_name: owner.map(|(_, name)| name.clone()),
         // What devices write is sealed.
         memo: None,
+        by_bank: false,
         request,
         refund_of,
         hold: None,

@@ -3,15 +3,15 @@
 
 use super::books::number;
 use super::days::parse_day;
-use super::{Service, blocking};
+use super::{Service, blocking, cash};
 use crate::clock::now;
 use crate::own;
 use crate::problem::Problem;
 use crate::recovered::Recovered;
-use crate::register::{counter, holds, notes, slips};
+use crate::register::{counter, deeds, holds, notes, slips};
 use crate::store::AccountRow;
 use crate::wire::rules::When;
-use crate::zone;
+use crate::zone::{self, Zone};
 use hundi_journal::account::{Account, CustomerId, Party};
 use hundi_journal::input::is_part;
 use hundi_journal::movements::{Movement, Period};
@@ -23,6 +23,7 @@ use jiff::ToSpan;
 use jiff::civil::Date;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use utoipa::IntoParams;
 
 /// Some days, from the first to the last.
@@ -33,6 +34,14 @@ pub(crate) struct Days {
 }
 
 impl Days {
+    /// From the first second to behind the last one.
+    pub(crate) fn time(self, zone: &Zone) -> Range<u64> {
+        // Beyond the last day that a clock has, there is no beginning.
+        let end =
+            Some(zone.begins(zone::next(self.to))).filter(|end| *end > 0 || self.to.year() < 1970);
+        zone.begins(self.from)..end.unwrap_or(i64::MAX as u64)
+    }
+
     /// A year, a month, a day, or one day and another with `_` between: `2026`, `2026-12`, `2026-12-21`.
     pub(crate) fn parse(text: &str) -> Result<Self, Problem> {
         if let Some((from, to)) = text.split_once('_') {
@@ -180,6 +189,7 @@ fn render(
         other: names.name(movement),
         memo: names.memo(movement),
         slip: names.slip(movement),
+        by_bank: matches!(movement.key, Key::Operation(reference) if names.by_bank.contains(&reference)),
         recovered: recovered.came_with(movement.event)
             || movement
                 .entry
@@ -220,7 +230,11 @@ impl Names {
         match movement.key {
             _ if movement.is_refund => Kind::Refund,
             Key::Operation(reference) if is_part(&reference) => Kind::Refund,
-            Key::Operation(reference) if is_advance(&reference) => Kind::Correction,
+            Key::Operation(reference)
+                if is_advance(&reference) || cash::first_correction(&reference).is_some() =>
+            {
+                Kind::Correction
+            }
             Key::Operation(reference) => match own::made_by(&reference) {
                 Some(When::Above) => Kind::Sweep,
                 Some(When::Below) => Kind::TopUp,
@@ -242,7 +256,7 @@ fn kind(movement: &Movement) -> Kind {
 }
 
 /// By what the bank finds it again.
-fn id(key: &Key) -> String {
+pub(super) fn id(key: &Key) -> String {
     match key {
         Key::Operation(reference) => CustomerId(*reference).to_string(),
         Key::Settle(id)
@@ -270,6 +284,8 @@ struct Names {
     owners: BTreeMap<PublicKey, CustomerId>,
     memos: BTreeMap<[u8; 16], String>,
     slips: BTreeMap<[u8; 16], String>,
+    /// Transfers by the staff.
+    by_bank: BTreeSet<[u8; 16]>,
     /// Of which payments parts were given back.
     returned: BTreeMap<[u8; 16], [u8; 16]>,
 }
@@ -311,6 +327,9 @@ impl Names {
                     Some(payer) => counter::memo_of(register, &reference, payer)?,
                     None => counter::memo(register, &reference)?,
                 };
+                if payer.is_some() && deeds::is_one(register, &reference)? {
+                    held.by_bank.insert(reference);
+                }
                 let slip = slips::number(register, &reference)?;
                 held.memos.extend(memo.map(|memo| (reference, memo)));
                 held.slips.extend(slip.map(|slip| (reference, slip)));

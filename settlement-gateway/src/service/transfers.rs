@@ -8,7 +8,8 @@ use hundi_api::counter::Payment;
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::Pot;
 use hundi_journal::input::{Operation, OperationKind, PARTS_MAX, part_of};
-use hundi_journal::past::Topic;
+use hundi_journal::past::{Past, Topic};
+use hundi_ledger::id::NetworkId;
 
 pub(super) fn commands() -> Vec<Command> {
     vec![find("/v1/operations/{id}", "A payment online.", show)]
@@ -20,17 +21,23 @@ pub(crate) async fn made(
     reference: [u8; 16],
 ) -> Result<Option<(Operation, u64)>, Problem> {
     let (past, network) = app.bank.ask(|bank| (bank.past().clone(), bank.network().id())).await?;
-    let made = app.stored(move |journal| {
-        let events = past.about(&network, &Topic::Operation(reference), u64::MAX, 1);
-        let of = |event: &hundi_journal::event::Event| {
-            let moved = event.transactions.iter().filter_map(Operation::of);
-            let mut moved = moved.filter(|it| it.reference == reference);
-            moved.next().map(|it| (it, event.at))
-        };
-        let made = events.first().and_then(of);
+    app.stored(move |journal| {
+        let made = booked(&past, &network, reference);
         journal.sound().map(|()| made)
-    });
-    made.await
+    })
+    .await
+}
+
+/// The same, for whoever reads the journal already.
+pub(super) fn booked(
+    past: &Past,
+    network: &NetworkId,
+    reference: [u8; 16],
+) -> Option<(Operation, u64)> {
+    let event =
+        past.about(network, &Topic::Operation(reference), u64::MAX, 1).into_iter().next()?;
+    let mut moved = event.transactions.iter().filter_map(Operation::of);
+    moved.find(|it| it.reference == reference).map(|it| (it, event.at))
 }
 
 /// A payment, with what was given back of it.

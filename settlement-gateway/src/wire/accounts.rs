@@ -1,5 +1,6 @@
 //! Accounts of customers, and what moves on them.
 
+use super::details::Details;
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -119,8 +120,14 @@ pub struct Operated {
 pub struct Account {
     /// Its number.
     pub account: String,
+    /// Its short number, for people: twelve digits, of which the last checks the others.
+    #[serde(default)]
+    pub number: String,
     /// What the customer is called.
     pub name: String,
+    /// In a list: what tells the customer from others of that name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub details: Option<Details>,
     /// Its currency.
     pub currency: String,
     /// What it holds, without what is set aside for devices.
@@ -200,7 +207,7 @@ pub struct PastBalance {
 #[serde(untagged)]
 pub enum Shown {
     /// As it is.
-    Now(Account),
+    Now(Box<Account>),
     /// As it was.
     Then(PastBalance),
 }

@@ -23,6 +23,14 @@ pub struct Figures {
     pub transfers: u64,
     /// Their sum.
     pub transferred_minor: u64,
+    /// What corrections of earlier days' cash gave to customers; below zero what they took. Those of the same day are in
+    /// `in_minor` and `out_minor`.
+    #[serde(default, skip_serializing_if = "is_nothing")]
+    pub corrected_minor: i64,
+}
+
+fn is_nothing(minor: &i64) -> bool {
+    *minor == 0
 }
 
 /// Payments of one hour in one currency, by devices and online.
@@ -56,6 +64,15 @@ pub struct Day {
     pub closed_by: Option<String>,
     /// Payments and refunds that the bank rejected, or that their payee refused on the same day.
     pub rejected: u64,
+    /// Those by their reason, and attempts to pay online that were refused, by their `code`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub refused: BTreeMap<String, u64>,
+    /// Customers who paid or were paid.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub active: Option<u64>,
+    /// By currency: how many payments were below 10, below 100, below 1,000, below 10,000, and above, in major units.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub sizes: BTreeMap<String, [u64; 5]>,
     /// By currency.
     pub currencies: BTreeMap<String, Figures>,
     /// Whether the books of that day were lost before it was closed: what came back is dated later.

@@ -139,6 +139,9 @@ pub struct Deed {
     /// Whether it waits for whoever asks now.
     #[serde(default)]
     pub yours: bool,
+    /// Whether whoever asks now had asked for it, and has not seen yet what the colleague decided.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unseen: bool,
     /// The login of the second person, if one has decided.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub second: Option<String>,

@@ -11,7 +11,11 @@ pub struct AddHolder {
     /// The account.
     pub account: String,
     /// The phone number with its country's, as in `+91 98765 43210`.
+    #[serde(default)]
     pub phone: String,
+    /// An e-mail address. One of both is enough.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub email: String,
     /// How well the bank knows who it is, from 0 to 3.
     pub tier: u8,
     /// Whether whoever has this phone number already gets this account, too.
@@ -59,7 +63,7 @@ pub struct Holder {
     pub holder: String,
     /// The name.
     pub name: String,
-    /// The phone number.
+    /// The phone number; empty for whoever logs in by an e-mail address alone.
     pub phone: String,
     /// How well the bank knows who it is.
     pub tier: u8,

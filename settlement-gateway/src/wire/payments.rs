@@ -41,6 +41,9 @@ pub struct Payment {
     /// What a payment online was for. What phones write is sealed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub memo: Option<String>,
+    /// Whether the bank's staff made this transfer.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub by_bank: bool,
     /// The payee's request that it answers, if it was paid by a code.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request: Option<String>,

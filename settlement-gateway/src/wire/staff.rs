@@ -20,8 +20,12 @@ use utoipa::ToSchema;
 )]
 #[serde(rename_all = "snake_case")]
 pub enum Role {
-    /// Reads everything, invites, and stops lost phones.
+    /// Reads everything, and changes nothing.
+    Auditor,
+    /// Invites, answers calls, and stops lost phones.
     Support,
+    /// Takes and pays cash at a till.
+    Teller,
     /// Moves money, sets limits, and closes reviews together with a colleague.
     Reviewer,
     /// Changes the staff, and runs the gateway.
@@ -32,7 +36,9 @@ impl Role {
     /// As it is written.
     pub fn name(self) -> &'static str {
         match self {
+            Role::Auditor => "auditor",
             Role::Support => "support",
+            Role::Teller => "teller",
             Role::Reviewer => "reviewer",
             Role::Admin => "admin",
         }
@@ -47,7 +53,7 @@ pub struct UnknownWord;
 impl FromStr for Role {
     type Err = UnknownWord;
     fn from_str(text: &str) -> Result<Self, UnknownWord> {
-        let all = [Role::Support, Role::Reviewer, Role::Admin];
+        let all = [Role::Auditor, Role::Support, Role::Teller, Role::Reviewer, Role::Admin];
         all.into_iter().find(|role| role.name() == text).ok_or(UnknownWord)
     }
 }
@@ -72,6 +78,16 @@ pub struct ChoosePassword {
     pub password: String,
 }
 
+/// Changes the password of whoever is logged in.
+#[derive(Clone, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ChangePassword {
+    /// The password until now.
+    pub old: String,
+    /// The new one: 10 characters at least.
+    pub password: String,
+}
+
 /// Who is logged in.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Me {
@@ -88,7 +104,7 @@ pub struct Me {
     pub bank: String,
     /// Where it is, as in `Asia/Kolkata`.
     pub time_zone: String,
-    /// Above which sum two people decide, in major units of any currency.
+    /// Above which sum a colleague has to agree with this one, in major units of any currency.
     pub second_person_above: u64,
 }
 

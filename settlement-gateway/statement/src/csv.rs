@@ -58,7 +58,7 @@ pub(crate) fn write(statement: &Statement) -> Result<Vec<u8>, WriteError> {
 }
 
 /// One line, by RFC 4180.
-fn push(file: &mut String, cells: [&str; COLUMNS]) {
+pub(crate) fn push<'c>(file: &mut String, cells: impl IntoIterator<Item = &'c str>) {
     for (at, cell) in cells.into_iter().enumerate() {
         if at > 0 {
             file.push(',');
@@ -76,7 +76,7 @@ fn push(file: &mut String, cells: [&str; COLUMNS]) {
 
 /// What others have written, as text. A spreadsheet runs what begins like a formula, drops digits of long numbers and makes
 /// dates of notes, unless an apostrophe comes first.
-fn cell(text: &str) -> String {
+pub(crate) fn cell(text: &str) -> String {
     let line = one_line(text);
     let runs = line.starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠']);
     if runs || loses_digits(&line) || becomes_a_value(&line) { format!("'{line}") } else { line }

@@ -10,6 +10,7 @@ mod csv;
 mod date;
 mod money;
 mod pdf;
+pub mod table;
 mod text;
 mod words;
 mod xlsx;
@@ -92,6 +93,9 @@ pub struct Line {
     /// Whether it had happened before the bank's books were lost, and is dated by when they were recovered.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub recovered: bool,
+    /// Whether the bank's staff made this transfer, and not the customer.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub by_bank: bool,
     /// The id of the online payment that it gave back, or a part of it.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub refund_of: String,
@@ -221,8 +225,8 @@ pub enum WriteError {
 pub fn write(statement: &Statement, format: Format) -> Result<Vec<u8>, WriteError> {
     check(statement)?;
     match format {
-        Format::Csv => csv::write(&with_notes(statement, &ENGLISH)),
-        Format::Xlsx => xlsx::write(&with_notes(statement, &ENGLISH)),
+        Format::Csv => csv::write(&for_tables(statement)),
+        Format::Xlsx => xlsx::write(&for_tables(statement)),
         Format::Pdf => pdf::write(&with_notes(statement, statement.language.words())),
         Format::Camt053 => camt::write(&with_notes(statement, &ENGLISH)),
         Format::Json => {
@@ -271,6 +275,9 @@ impl Kind {
 impl Line {
     /// What it was, in words for people.
     fn what(&self, words: &Words) -> &'static str {
+        if self.by_bank {
+            return words.by_bank;
+        }
         let [came_in, went_out] = words.called(self.kind);
         if self.change_minor < 0 { went_out } else { came_in }
     }
@@ -300,6 +307,17 @@ fn with_notes(statement: &Statement, words: &Words) -> Statement {
             let space = if line.memo.is_empty() { "" } else { " · " };
             line.memo = format!("{}{space}{note}", line.memo);
         }
+    }
+    statement
+}
+
+/// The same for tables, whose word for a transfer stays: there the memo says that the bank made it.
+fn for_tables(statement: &Statement) -> Statement {
+    let mut statement = with_notes(statement, &ENGLISH);
+    let lines = statement.accounts.iter_mut().flat_map(|account| &mut account.lines);
+    for line in lines.filter(|line| line.by_bank) {
+        let space = if line.memo.is_empty() { "" } else { " · " };
+        line.memo = format!("{}{space}{}", ENGLISH.by_bank, line.memo);
     }
     statement
 }

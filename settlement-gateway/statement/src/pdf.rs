@@ -38,6 +38,7 @@ mod tests {
             slip: String::new(),
             recovered: false,
             refund_of: String::new(),
+            by_bank: false,
             change_minor: -500,
             balance_minor: 500,
             id: "6f".to_owned(),

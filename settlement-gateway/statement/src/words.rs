@@ -59,6 +59,8 @@ pub(crate) struct Words {
     pub(crate) page: &'static str,
     pub(crate) slip: &'static str,
     pub(crate) recovered: &'static str,
+    /// A transfer by the staff.
+    pub(crate) by_bank: &'static str,
     /// What movements are called: what came in, and what went out. The customers' page says the same.
     pub(crate) payment: [&'static str; 2],
     pub(crate) refund: [&'static str; 2],
@@ -90,7 +92,7 @@ impl Words {
         let rest = [self.nothing, self.whole_day, self.made, self.page, self.slip, self.recovered];
         let kinds = Kind::ALL.into_iter().flat_map(move |kind| self.called(kind));
         let months = self.months.into_iter().chain(self.short_months);
-        names.into_iter().chain(heads).chain(rest).chain(kinds).chain(months)
+        names.into_iter().chain(heads).chain(rest).chain([self.by_bank]).chain(kinds).chain(months)
     }
 }
 
@@ -135,13 +137,14 @@ pub(crate) const ENGLISH: Words = Words {
     page: "Page {} of {}",
     slip: "Slip {}",
     recovered: "Entered again",
+    by_bank: "Moved by the bank",
     payment: ["Paid to you by phone", "Paid by phone"],
     refund: ["Given back to you", "Given back"],
     counter: ["Paid in at the bank", "Paid out at the bank"],
     transfer: ["Received", "Paid"],
     sweep: ["Moved by your rule", "Moved by your rule"],
     top_up: ["Filled up by your rule", "Filled up by your rule"],
-    correction: ["Put right by the bank", "Put right by the bank"],
+    correction: ["Corrected by the bank", "Corrected by the bank"],
 };
 
 const HINDI: Words = Words {
@@ -191,6 +194,7 @@ const HINDI: Words = Words {
     page: "पन्ना {} / {}",
     slip: "पर्ची {}",
     recovered: "दोबारा दर्ज",
+    by_bank: "बैंक ने भेजे",
     payment: ["फ़ोन से मिले", "फ़ोन से दिए"],
     refund: ["आपको लौटाए गए", "आपने लौटाए"],
     counter: ["बैंक में जमा किया", "बैंक से निकाला"],

@@ -15,7 +15,7 @@ use unicode_segmentation::UnicodeSegmentation;
 const DAYS: &str = "Days";
 
 /// Characters that one cell holds.
-const CELL_MAX: usize = 32_767;
+pub(crate) const CELL_MAX: usize = 32_767;
 
 /// Characters in the name of a sheet.
 const SHEET_NAME_MAX: usize = 31;
@@ -44,19 +44,19 @@ impl From<XlsxError> for WriteError {
 }
 
 /// How cells look.
-struct Looks {
+pub(crate) struct Looks {
     title: Format,
     soft: Format,
-    header: Format,
+    pub(crate) header: Format,
     header_of_sums: Format,
-    date: Format,
+    pub(crate) date: Format,
     time: Format,
     text: Format,
     strong: Format,
 }
 
 impl Looks {
-    fn new() -> Looks {
+    pub(crate) fn new() -> Looks {
         let cell = Format::new().set_align(FormatAlign::Top);
         let header = Format::new().set_bold().set_border_bottom(FormatBorder::Thin);
         Looks {
@@ -108,7 +108,7 @@ fn sheet_name(account: &Account, number: usize, taken: &mut BTreeSet<String>) ->
     names.find(|name| taken.insert(name.to_lowercase())).unwrap_or_default()
 }
 
-fn excel_day(day: Day) -> Result<ExcelDateTime, WriteError> {
+pub(crate) fn excel_day(day: Day) -> Result<ExcelDateTime, WriteError> {
     Ok(ExcelDateTime::from_ymd(day.year, day.month, day.day)?)
 }
 
@@ -139,7 +139,7 @@ fn begin(
 }
 
 /// A sum as a number, exactly what its digits say.
-fn write_sum(
+pub(crate) fn write_sum(
     sheet: &mut Worksheet,
     (row, column): (u32, u16),
     money: &Money,
@@ -152,7 +152,7 @@ fn write_sum(
 }
 
 /// How sums of a currency look.
-fn sums(money: &Money) -> Format {
+pub(crate) fn sums(money: &Money) -> Format {
     let decimals = if money.decimals == 0 {
         String::new()
     } else {

@@ -11,7 +11,7 @@ pub fn docs(name: &str) -> String {
 
 #[test]
 fn every_alert_has_an_entry_and_is_about_metrics_that_exist() {
-    let (rules, guide) = (docs("alerts.yml"), docs("operators.md"));
+    let (rules, guide) = (docs("alerts.yml"), docs("watching.md"));
     let named = |text: &str, before: &str| -> BTreeSet<String> {
         text.lines()
             .filter_map(|line| line.trim().strip_prefix(before))
@@ -20,7 +20,7 @@ fn every_alert_has_an_entry_and_is_about_metrics_that_exist() {
     };
     let alerts = named(&rules, "- alert: ");
     assert!(alerts.len() >= 9);
-    assert_eq!(alerts, named(&guide, "#### "));
+    assert_eq!(alerts, named(&guide, "### "));
     let metrics: BTreeSet<&str> = guide
         .lines()
         .filter_map(|line| line.strip_prefix("| `hundi_gateway_")?.split('`').next())

@@ -2,8 +2,11 @@
 
 mod again;
 mod checks;
+mod control;
 mod newcomers;
+mod people;
 mod refused;
+mod tills;
 
 use crate::client::Api;
 use crate::counter::customer;
@@ -92,6 +95,7 @@ async fn a_deed_has_a_reason_is_done_once_and_large_ones_take_two() {
         let unsaid = json!({ "path": fund, "body": { "amount_minor": 1 }, "reason": " " });
         assert_eq!(ravi.post("/v1/deeds", &unsaid).1["code"], "no-reason");
         assert_eq!(meera.get("/v1/accounts/export").0, 403, "everybody's names");
+        assert_eq!(ravi.get("/v1/backup").0, 403, "and what logins are checked by");
 
         // A small sum: one person, and a second click does nothing.
         let small = json!({ "amount_minor": 500 });

@@ -62,6 +62,9 @@ fn axe_finds_nothing_at_the_desk() {
             ("applications".to_owned(), "Applications"),
             ("do/accounts-fund".to_owned(), "Number of the slip"),
             ("me".to_owned(), "What I did"),
+            ("journal".to_owned(), "Save these rows"),
+            ("figures".to_owned(), "Ways of paying"),
+            ("switches".to_owned(), "Shared bills"),
         ] {
             window.run(&format!("location.hash = '#/{place}'")).unwrap();
             window.sees(title).unwrap();

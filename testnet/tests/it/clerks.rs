@@ -1,6 +1,8 @@
 //! The desk in real browsers: a caller who misses a payment, a double spend reviewed to its end by two people, and a month
 //! that is closed; and what commands did before the desk could.
 
+mod month;
+
 use crate::phones::keep;
 use crate::until;
 use hundi_gateway::app::{journal_dir, register_file};
@@ -427,10 +429,10 @@ fn every_command_is_a_deed_that_opens_and_cash_is_put_right() {
     let is_cash = |deed: &&Value| deed["path"].as_str().unwrap().ends_with("/fund");
     let cash = deeds.iter().find(is_cash).unwrap();
     open(cash);
-    follow(&meera, "Put it right");
-    do_it(&meera, &[], "Typed on the wrong machine", "Pay ₹7.00 out");
+    follow(&meera, "Correct the sum");
+    do_it(&meera, &[("corrected_minor", "0")], "Typed on the wrong machine", "Correct to ₹0.00");
     open(cash);
-    meera.sees("Put right by MEERA").unwrap();
+    meera.sees("Corrected from ₹7.00 to ₹0.00").unwrap();
 }
 
 #[test]
@@ -476,7 +478,7 @@ fn a_clerk_types_a_number_and_finds_the_customer_first_and_cash_by_its_slip() {
         clerk.sees("Slip 2026/118 · Binu").unwrap();
         shown("slip");
         clerk.press("Slip 2026/118").unwrap();
-        clerk.sees("Put it right").unwrap();
+        clerk.sees("Correct the sum").unwrap();
     }
 }
 

@@ -140,7 +140,8 @@ fn the_guides_commands_do_what_they_say() {
         ("KEY", text(&ids[0]["sealing_key"])),
     ]);
     let mut village = Village { dir: dir.clone(), binaries: binaries.clone(), known };
-    let mut counter = commands("operators.md");
+    let pages = ["operators.md", "commands.md", "running.md", "watching.md"];
+    let mut counter = pages.map(commands).concat();
     assert!(counter.len() > 40);
     // Customers pay once they have a limit, and before the bank's staff stop one.
     let single = counter.iter().position(|it| it.contains("grant issue")).unwrap();

@@ -9,7 +9,7 @@ use crate::service::asker::Asker;
 use crate::service::logins::{choose_password, key_of, me_of};
 use crate::service::secret;
 use crate::wire::passkeys::PasskeyLogin;
-use crate::wire::staff::{ChoosePassword, LogIn, LogOut, LoggedIn};
+use crate::wire::staff::{ChangePassword, ChoosePassword, LogIn, LogOut, LoggedIn};
 use crate::{passkeys, passwords};
 use axum::extract::State;
 use axum::http::HeaderMap;
@@ -71,6 +71,34 @@ pub(crate) async fn choose(
 ) -> Result<Json<LoggedIn>, Problem> {
     let login = choose_password(&app, &body.secret, body.password, "staff:").await?;
     begin(&app, working(&app, login).await?).await
+}
+
+/// Wrong passwords count as at the door: whoever finds a desk open does not take the login over.
+pub(crate) async fn change_password(
+    State(app): App,
+    Extension(asker): Extension<Asker>,
+    headers: HeaderMap,
+    Body(body): Body<ChangePassword>,
+) -> Result<Json<Done>, Problem> {
+    let token =
+        guard::bearer(&headers).filter(|_| asker.is_staff()).map(|it| blake3::hash(it.as_bytes()));
+    let token = token.ok_or_else(|| Problem::conflict("the gateway's machine has no password"))?;
+    let (key, who) = (key_of(asker.login()), key_of(asker.login()));
+    let new = app.desk.passwords.hash(body.password).await?;
+    // A 401 would have the page forget its login.
+    let locked = |why: Problem| {
+        if why.is_ours() { why } else { Problem::forbidden(why.spelled().detail).because("locked") }
+    };
+    passwords::begin(&app, &key, now()).await.map_err(locked)?;
+    let hash = app.registered(move |register| logins::password_of(register, &who)).await?;
+    if !app.desk.passwords.verify(body.old, hash).await? {
+        return Err(
+            Problem::forbidden("your old password is wrong: type it again").because("no-password")
+        );
+    }
+    passwords::succeeded(&app, &key).await?;
+    app.registered(move |register| logins::change_password(register, &key, &new, token)).await?;
+    Ok(Json(Done {}))
 }
 
 pub(crate) async fn log_out(

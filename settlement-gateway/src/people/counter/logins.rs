@@ -6,9 +6,10 @@ use crate::people::account::asks;
 use crate::people::{Here, People};
 use crate::problem::{Body, Problem};
 use crate::register::holders::{self, Holder, Phone, State as Standing};
-use crate::register::{Register, logins};
+use crate::register::{Register, details, logins};
 use crate::service::accounts;
 use crate::service::customer::{OF_OWNER, SCANNED, logged_in, scanned};
+use crate::service::details::email;
 use crate::service::logins::choose_password;
 use crate::service::secret;
 use crate::wire::passkeys::PasskeyLogin;
@@ -21,6 +22,7 @@ use hundi_api::counter::{
     Applied, Apply, DeviceLogin, Holder as Told, Login, LoginCode, NewPassword, PhoneLogin,
 };
 use hundi_api::people::Question;
+use hundi_journal::account::CustomerId;
 use hundi_node::money::parse_currency;
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -78,7 +80,10 @@ pub(super) async fn apply(
 /// What tries to log in by a phone number are counted under, however it is written: a guesser has five, and not five for
 /// each way.
 fn tried(phone: &str) -> String {
-    format!("phone:{}", Phone::end_of(phone).unwrap_or_default())
+    email(phone).map_or_else(
+        || format!("phone:{}", Phone::end_of(phone).unwrap_or_default()),
+        |it| format!("email:{it}"),
+    )
 }
 
 pub(super) async fn by_phone(
@@ -88,7 +93,10 @@ pub(super) async fn by_phone(
     let name = tried(&body.phone);
     passwords::begin(&people.app, &name, now()).await?;
     let known = people.app.registered(move |register| {
-        let holder = holders::by_phone(register, &body.phone)?;
+        let holder = match email(&body.phone) {
+            Some(email) => details::by_email(register, &email)?,
+            None => holders::by_phone(register, &body.phone)?,
+        };
         let holder = holder.filter(|holder| holder.state == Standing::Active);
         let hash =
             holder.as_ref().map(|it| logins::password_of(register, &it.key())).transpose()?;
@@ -97,7 +105,11 @@ pub(super) async fn by_phone(
     let (holder, hash) = known.await?;
     let is_right = people.app.desk.passwords.verify(body.password, hash).await?;
     let wrong = || {
-        let detail = "the phone number or the password is wrong";
+        let detail = if name.starts_with("email:") {
+            "the e-mail address or the password is wrong"
+        } else {
+            "the phone number or the password is wrong"
+        };
         Problem::new(StatusCode::UNAUTHORIZED, detail).because("no-login")
     };
     let holder = holder.filter(|_| is_right).ok_or_else(wrong)?;
@@ -180,8 +192,10 @@ pub(super) async fn choose(
     let NewPassword { secret, password } = body;
     let holder = choose_password(&people.app, &secret, password, "holder:").await?;
     let login = begin(&people, format!("holder:{holder}"), OF_OWNER).await?;
-    if let Some(phone) = &login.holder.phone {
-        passwords::succeeded(&people.app, &tried(phone)).await?;
+    let first: CustomerId = holder.parse().map_err(Problem::defect)?;
+    let known = people.app.registered(move |register| details::of(register, &first)).await?;
+    for name in login.holder.phone.iter().chain([&known.email]).filter(|it| !it.is_empty()) {
+        passwords::succeeded(&people.app, &tried(name)).await?;
     }
     Ok(login)
 }

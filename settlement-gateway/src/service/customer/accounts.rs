@@ -37,6 +37,7 @@ pub(super) async fn render(
             let held = crate::service::accounts::render(bank, &customer, &row);
             Account {
                 account: held.account,
+                number: held.number,
                 name: held.name,
                 currency: held.currency,
                 balance_minor: held.balance_minor,

@@ -1,5 +1,5 @@
-//! Whether somebody may pay online now: the bank has to know them well enough, new customers wait for a while, and
-//! guardians say how much.
+//! Whether somebody may pay online now: nothing is paused or switched off, the bank knows them well enough, new customers wait for
+//! a while, and guardians say how much.
 
 use super::Customer;
 use crate::clock::now;
@@ -8,11 +8,13 @@ use crate::register::guardians::{self, Payment};
 use crate::register::{Register, holders};
 use crate::service::money::{Transfer, no_funds};
 use crate::service::transfers::made;
-use crate::service::{Service, online};
+use crate::service::{Service, online, switches};
 use crate::store::StoreError;
 use crate::wire::guardians::Guardian;
-use hundi_journal::account::Account;
+use crate::wire::switches::Way;
+use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::bank::Bank;
+use hundi_journal::hold::Pot;
 use hundi_ledger::money::Currency;
 use hundi_node::money::{decimals, show};
 use jiff::civil::Date;
@@ -112,10 +114,30 @@ pub(in crate::service) async fn check(
     if me.has(&paid.to) {
         return Ok(());
     }
+    is_on(app, me, paid.from, Way::Online).await?;
+    if Pot::of(&paid.to).is_some() {
+        switches::check(app, paid.from, Way::Shares).await?;
+    }
     tier(me, paid)?;
     newcomer(app, me)?;
     // It counts what it allows, and so is the last one.
     guardian(app, me, paid).await
+}
+
+/// Refuses money that would leave a paused account, or in a way that is switched off.
+pub(super) async fn is_on(
+    app: &Service,
+    me: &Customer,
+    from: CustomerId,
+    way: Way,
+) -> Result<(), Problem> {
+    if me.is_paused {
+        return Err(refused(
+            "paused",
+            "your account is paused: resume it under \"Your details\", or ask your bank",
+        ));
+    }
+    switches::check(app, from, way).await
 }
 
 fn tier(me: &Customer, paid: &Transfer) -> Result<(), Problem> {

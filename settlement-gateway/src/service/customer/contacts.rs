@@ -67,7 +67,7 @@ pub(super) async fn called(
     me: &Customer,
     name: &str,
 ) -> Result<Option<CustomerId>, Problem> {
-    let wanted = lower(&pasted(name));
+    let wanted = lower(pasted(name));
     let is_it = |it: &Known| lower(&it.held.name) == wanted;
     let found = known(app, me).await?.into_iter().filter(is_it).map(|it| it.payee);
     let found: BTreeSet<CustomerId> = found.collect();

@@ -3,12 +3,13 @@
 use super::Me;
 use crate::problem::Problem;
 use crate::store::AccountRow;
+use crate::wire::switches::Switch;
 use governor::clock::{Clock, DefaultClock};
 use governor::{DefaultKeyedRateLimiter, Quota, RateLimiter};
 use hundi_journal::account::CustomerId;
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 /// For how long an answer about a login or an account is good while nothing has changed here; and where other gateways may change
@@ -21,10 +22,12 @@ const KEPT_MAX: usize = 100_000;
 const LOOKUPS_PER_MINUTE: NonZeroU32 = NonZeroU32::new(30).unwrap();
 /// Labels that one customer may change in a minute: each is written to the bank's disk.
 const LABELS_PER_MINUTE: NonZeroU32 = NonZeroU32::new(30).unwrap();
+/// Refusals of one customer that are kept in an hour: each is written to the bank's disk, and stays there for months.
+const REFUSALS_PER_HOUR: NonZeroU32 = NonZeroU32::new(30).unwrap();
 
 /// Answers that are read again and again.
 #[derive(Debug)]
-pub(super) struct Recent<K, V> {
+pub(in crate::service) struct Recent<K, V> {
     fresh: Duration,
     held: Mutex<BTreeMap<K, (Instant, V)>>,
 }
@@ -34,14 +37,14 @@ impl<K: Ord, V: Clone> Recent<K, V> {
         Self { fresh, held: Mutex::default() }
     }
 
-    pub(super) fn get(&self, key: &K) -> Option<V> {
+    pub(in crate::service) fn get(&self, key: &K) -> Option<V> {
         let held = self.held.lock().unwrap_or_else(PoisonError::into_inner);
         held.get(key)
             .filter(|(since, _)| since.elapsed() < self.fresh)
             .map(|(_, value)| value.clone())
     }
 
-    pub(super) fn keep(&self, key: K, value: V) {
+    pub(in crate::service) fn keep(&self, key: K, value: V) {
         let mut held = self.held.lock().unwrap_or_else(PoisonError::into_inner);
         if held.len() >= KEPT_MAX {
             // All of it is asked for again soon enough.
@@ -58,6 +61,13 @@ pub(crate) struct Counter {
     pub(super) logins: Recent<Hash8, (u64, Me)>,
     /// With the same.
     pub(super) accounts: Recent<CustomerId, (u64, AccountRow)>,
+    /// With the same.
+    pub(in crate::service) switches: Recent<(), (u64, Vec<Switch>)>,
+    /// The numbers of all accounts.
+    pub(super) customers: Recent<(), Arc<[CustomerId]>>,
+    /// When attempts to pay were refused.
+    pub(in crate::service) refused: Recent<[u8; 16], u64>,
+    refusals: DefaultKeyedRateLimiter<String>,
     lookups: DefaultKeyedRateLimiter<String>,
     labels: DefaultKeyedRateLimiter<String>,
 }
@@ -72,7 +82,23 @@ impl Counter {
         let lookups = RateLimiter::keyed(Quota::per_minute(LOOKUPS_PER_MINUTE));
         let labels = RateLimiter::keyed(Quota::per_minute(LABELS_PER_MINUTE));
         let (logins, accounts) = (Recent::new(fresh), Recent::new(fresh));
-        Self { logins, accounts, lookups, labels }
+        let (switches, refused) = (Recent::new(fresh), Recent::new(LOGIN_FRESH));
+        let refusals = RateLimiter::keyed(Quota::per_hour(REFUSALS_PER_HOUR));
+        Self {
+            logins,
+            accounts,
+            customers: Recent::new(LOGIN_FRESH),
+            switches,
+            refused,
+            refusals,
+            lookups,
+            labels,
+        }
+    }
+
+    /// Notes that somebody is refused. Returns whether that is still kept.
+    pub(in crate::service) fn is_refused(&self, who: &str) -> bool {
+        count(&self.refusals, who, "").is_ok()
     }
 
     /// Notes that somebody looks up a payee.
@@ -80,9 +106,9 @@ impl Counter {
         count(&self.lookups, who, "you have looked up many people: try again in a minute")
     }
 
-    /// Notes that somebody labels a device.
+    /// Notes that somebody labels a device, or changes as little.
     pub(super) fn labels(&self, who: &str) -> Result<(), Problem> {
-        count(&self.labels, who, "you have changed many names: try again in a minute")
+        count(&self.labels, who, "you have changed much: try again in a minute")
     }
 }
 

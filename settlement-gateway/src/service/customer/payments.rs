@@ -18,7 +18,7 @@ use hundi_node::money::parse_currency;
 pub(super) fn commands() -> Vec<Command> {
     vec![
         read("/v1/payees/{who}", "Whom a number belongs to.", payee),
-        change(Anybody, "/v1/payments", "Pay somebody.", pay).keyed(Kind::Payment),
+        change(Anybody, "/v1/payments", "Pay somebody.", pay).keyed(Kind::Payment).pays(),
         read("/v1/payments/{id}", "A payment.", show),
     ]
 }

@@ -3,13 +3,14 @@
 use super::Who::Anybody;
 use super::key::Kind;
 use super::payments::{check_open, own};
-use super::{Call, Command};
+use super::{Call, Command, allowed};
 use crate::bank::handle::AskBankError;
 use crate::problem::Problem;
 use crate::register::counter::{self, Part};
 use crate::service::command::change;
 use crate::service::money::{self, key_used, refused};
 use crate::service::{Service, parse, transfers};
+use crate::wire::switches::Way;
 use hundi_api::counter::{GiveBack, Payment};
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::HandleError;
@@ -20,7 +21,8 @@ use hundi_ledger::money::Amount;
 pub(super) fn commands() -> Vec<Command> {
     vec![
         change(Anybody, "/v1/payments/{id}/refunds", "Give back what was received.", give_back)
-            .keyed(Kind::Refund),
+            .keyed(Kind::Refund)
+            .pays(),
     ]
 }
 
@@ -63,7 +65,10 @@ async fn give_back(call: Call, body: GiveBack) -> Result<Payment, Problem> {
             let kind = OperationKind::GiveBack { transfer, part };
             let operation = Operation { kind, currency, amount, reference };
             match me.account(Some(&paid.to)) {
-                Ok(_) => return_to(&app, &paid, left, operation).await,
+                Ok((own, _)) => match allowed::is_on(&app, &me, *own, Way::Refunds).await {
+                    Ok(()) => return_to(&app, &paid, left, operation).await,
+                    Err(off) => Err((off, true)),
+                },
                 Err(_) => Err((not_payee(), true)),
             }
         }

@@ -11,7 +11,8 @@ use crate::register::counter::{self, Request as Held};
 use crate::service::cash::memo;
 use crate::service::command::{act, change, find};
 use crate::service::money::{Transfer, key_used, transfer};
-use crate::service::{Service, parse, transfers};
+use crate::service::{Service, parse, switches, transfers};
+use crate::wire::switches::Way;
 use hundi_api::counter::{Accept, Answered, AskFor, Payment, Request, Requests};
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::Pot;
@@ -26,7 +27,8 @@ pub(super) fn commands() -> Vec<Command> {
         find("/v1/requests", "Who asks whom for money.", list),
         change(Anybody, "/v1/requests", "Ask somebody for money.", ask).keyed(Kind::Request),
         change(Anybody, "/v1/requests/{id}/accept", "Pay what was asked for.", accept)
-            .or_nothing(told::<Said<Accept>, Body<Payment>>),
+            .or_nothing(told::<Said<Accept>, Body<Payment>>)
+            .pays(),
         act(Anybody, "/v1/requests/{id}/decline", "Say no.", decline),
         act(Anybody, "/v1/requests/{id}/withdraw", "Take a request back.", withdraw),
     ]
@@ -65,6 +67,7 @@ async fn ask_now(
     body: AskFor,
 ) -> Result<Request, Problem> {
     let (payee, row) = me.account(body.to.as_deref())?;
+    switches::check(app, *payee, Way::Requests).await?;
     app.counter.looks_up(&me.key)?;
     let (payer, asked) = payees::payee(app, me, &body.from, &[row.currency]).await?.account;
     let amount = Amount::new(body.amount_minor)?;

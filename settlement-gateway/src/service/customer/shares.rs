@@ -11,8 +11,9 @@ use crate::register::holds::{self, Hold, Share};
 use crate::service::command::{act, change, read};
 use crate::service::holds::{Found, find, settle};
 use crate::service::money::{Transfer, transfer};
-use crate::service::{Service, parse, sales, transfers};
+use crate::service::{Service, parse, sales, switches, transfers};
 use crate::wire::holds::{AskShare, Hold as Told, OpenHold};
+use crate::wire::switches::Way;
 use hundi_api::counter::{Accept, Answered, Payment, Request, Together};
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::{Pot, SHARES_MAX, Standing};
@@ -80,6 +81,7 @@ async fn draft(
         return Err(Problem::input(format!("a sum has {SHARES_MAX} shares at most")));
     }
     let (by, own) = me.account(None)?;
+    switches::check(app, *by, Way::Shares).await?;
     app.counter.looks_up(&me.key)?;
     let named = payees::payee(app, me, &body.to, &[own.currency]).await?;
     if named.asked.as_ref().is_some_and(|it| sales::sale(it).is_some() || it.amount.is_some()) {

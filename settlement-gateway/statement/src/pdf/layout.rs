@@ -521,6 +521,7 @@ mod tests {
             slip: String::new(),
             recovered: false,
             refund_of: String::new(),
+            by_bank: false,
             change_minor: -125_000,
             balance_minor: 5,
             id: String::new(),

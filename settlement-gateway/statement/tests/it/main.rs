@@ -17,6 +17,7 @@ fn line(kind: Kind, other: &str, memo: &str, change_minor: i64, balance_minor: i
         slip: String::new(),
         recovered: false,
         refund_of: String::new(),
+        by_bank: false,
         change_minor,
         balance_minor,
         id: "6f".repeat(32),

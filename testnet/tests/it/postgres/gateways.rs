@@ -264,7 +264,19 @@ fn two_gateways_one_order() {
     });
     assert!(paid.iter().all(|id| id.is_string() && *id == paid[0]), "{paid:?}");
     let held = [from, to].map(|it| staff.get::<Account>(&format!("/v1/accounts/{it}")).unwrap());
-    assert_eq!(held.map(|it| it.balance_minor), [0, 3_000]);
+    assert_eq!(held.each_ref().map(|it| it.balance_minor), [0, 3_000]);
+
+    // What is switched at one holds at the other.
+    let (fund, cash) =
+        (format!("/v1/accounts/{}/fund", held[0].account), json!({ "amount_minor": 1 }));
+    let is_taken = || gateways[1].client().post::<Value>(&fund, &cash).is_ok();
+    assert!(is_taken());
+    staff
+        .post::<Value>("/v1/switches/off", &json!({ "way": "cash_in", "notice": "Counting" }))
+        .unwrap();
+    until("the other gateway takes no cash", || !is_taken());
+    staff.post::<Value>("/v1/switches/on", &json!({ "way": "cash_in" })).unwrap();
+    until("it takes cash again", is_taken);
 }
 
 /// Whoever looks whether a device is to get a grant, at whichever gateway, finds the books as they are.

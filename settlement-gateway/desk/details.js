@@ -1,0 +1,55 @@
+// Who a customer is, and changing that.
+
+import { html, useState } from "/page/vendor/preact.js";
+import { at } from "/desk/address.js";
+import { useData, useDraft } from "/desk/data.js";
+import { Field } from "/desk/fields.js";
+import { request } from "/desk/kinds.js";
+import { Exact, Facts, Moment, Offer, given } from "/desk/parts.js";
+import { Result } from "/desk/result.js";
+import { onlyReads } from "/desk/role.js";
+import { Sending } from "/desk/send.js";
+import { birthday } from "/desk/when.js";
+import { say } from "/desk/words.js";
+
+const FIELDS = ["phone", "email", "address", "born", "document", "main_number", "notes"];
+
+export const useDetails = (account) => useData(at(["accounts", account, "details"]));
+
+/** Only what was changed is sent: a colleague may have changed the rest. */
+function Change({ account, known, me, done }) {
+  const draft = useDraft(`details.${account}`, { why: "" });
+  const [typed, type] = draft;
+  const [wrong, setWrong] = useState();
+  const changed = FIELDS.filter((name) => name in typed && typed[name].trim() !== (known[name] ?? ""));
+  const asks = request("accounts-details", { account, ...Object.fromEntries(changed.map((name) => [name, typed[name].trim()])) });
+  const write = () => {
+    setWrong(changed.length === 0 ? say("nothing-changed") : undefined);
+    return changed.length > 0 && asks;
+  };
+  return html`<div class="narrow"><${Sending} kind="accounts-details" draft=${draft} asks=${asks} write=${write} done=${done} me=${me}>
+    ${FIELDS.map((name) => html`<${Field} key=${name} name=${name} kind="accounts-details" value=${typed[name] ?? known[name] ?? ""} change=${(text) => type({ [name]: text })} />`)}
+    ${wrong && html`<p class="wrong" role="alert">${wrong}</p>`}</${Sending}></div>`;
+}
+
+export function Details({ owner, me }) {
+  const { account } = owner;
+  const asked = useDetails(account);
+  const village = useData(at(["accounts", account, "village"])).data;
+  const [isOpen, open] = useState(false);
+  const [deed, setDeed] = useState(null);
+  const done = (it) => {
+    open(false);
+    setDeed(it.state === "done" ? null : it);
+  };
+  const shown = (name, text) => (name === "born" ? birthday(text) : html`<span class="written">${text}</span>`);
+  const facts = (known) => html`<div class="narrow"><${Facts} of=${[
+      ...FIELDS.map((name) => [say(`field-${name}`), known[name] ? shown(name, known[name]) : html`<span class="soft">${say("not-known")}</span>`]),
+      [say("village"), village?.box && say("village-is", village)], [say("long-number"), html`<${Exact} text=${account} copies />`],
+    ]} />${known.own_changes?.map(({ at: time, what, was }) => html`<p class="soft small"><${Moment} at=${time} />: ${say("own-change", { what: say(`field-${what}`), was: was || say("not-known") })}</p>`)}</div>
+    <p class="buttons">${!onlyReads() && html`<button class="do" onClick=${() => open(true)}>${say("deed-accounts-details")}</button>`}
+      <${Offer} kind="accounts-merge" account=${account} />
+      ${owner.closed ? html`<${Offer} kind="accounts-erase" account=${account} />` : html`<${Offer} kind="accounts-village" account=${account} ...${village?.box && village} />`}</p>`;
+  return html`${deed && html`<${Result} deed=${deed} changed=${setDeed} />`}
+    ${given(asked, (known) => (isOpen ? html`<${Change} account=${account} known=${known} me=${me} done=${done} />` : facts(known)))}`;
+}

@@ -1,0 +1,89 @@
+//! The short number of an account, which people read out and type: eleven digits, and one that checks them. It follows from the
+//! account's own number, so every gateway knows it, and no loss of the register changes it. Among 100,000 accounts two share one
+//! at one bank in fifteen: whoever looks one up has to expect several.
+
+use hundi_journal::account::CustomerId;
+use hundi_node::money::plain_digit;
+use std::fmt;
+
+/// The first digit is 1 to 8: phone numbers are dialled with 0 or 91 before them.
+const FIRST: u128 = 10_000_000_000;
+const COUNT: u128 = 79_999_999_967;
+const DIGITS: usize = 12;
+
+/// Damm's table: it finds every wrong digit, and every two neighbours that were swapped.
+const DAMM: [[u8; 10]; 10] = [
+    [0, 3, 1, 7, 5, 9, 8, 6, 4, 2],
+    [7, 0, 9, 2, 1, 5, 4, 8, 6, 3],
+    [4, 2, 0, 6, 8, 7, 1, 3, 5, 9],
+    [1, 7, 5, 0, 9, 8, 3, 4, 2, 6],
+    [6, 1, 2, 3, 0, 4, 5, 9, 7, 8],
+    [3, 6, 7, 4, 2, 0, 9, 5, 8, 1],
+    [5, 8, 6, 9, 7, 2, 0, 1, 3, 4],
+    [8, 9, 4, 5, 3, 6, 2, 0, 1, 7],
+    [9, 4, 3, 8, 6, 1, 7, 2, 0, 5],
+    [2, 5, 8, 1, 4, 3, 6, 7, 9, 0],
+];
+
+fn check(digits: &str) -> u8 {
+    digits.bytes().fold(0, |sum, digit| DAMM[usize::from(sum)][usize::from(digit - b'0')])
+}
+
+/// One of them, without its check digit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Number(u128);
+
+impl Number {
+    pub(crate) fn of(account: &CustomerId) -> Self {
+        Self(FIRST + u128::from_be_bytes(account.0) % COUNT)
+    }
+
+    /// Reads one as people type it, if its last digit fits the others.
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        let is_between = |letter: &char| letter.is_whitespace() || *letter == '-';
+        let digits: String = text.chars().filter(|it| !is_between(it)).map(plain_digit).collect();
+        let is_one = digits.len() == DIGITS && digits.bytes().all(|it| it.is_ascii_digit());
+        (is_one && check(&digits) == 0).then(|| digits[..DIGITS - 1].parse().ok().map(Self))?
+    }
+
+    /// All twelve, without spaces.
+    pub(crate) fn digits(self) -> String {
+        let digits = self.0.to_string();
+        format!("{digits}{}", check(&digits))
+    }
+}
+
+impl fmt::Display for Number {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let digits = self.digits();
+        write!(f, "{} {} {}", &digits[..4], &digits[4..8], &digits[8..])
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn it_stays_as_people_have_written_it_down() {
+        assert_eq!(check("572"), 4);
+        assert_eq!(Number::of(&CustomerId([7; 16])).to_string(), "8495 9991 4980");
+    }
+
+    #[test]
+    fn one_wrong_digit_and_two_that_were_swapped_are_nobodys_number() {
+        for seed in 0..=u8::MAX {
+            let number = Number::of(&CustomerId([seed; 16]));
+            assert_eq!(Number::parse(&number.to_string()), Some(number));
+            let right = number.digits().into_bytes();
+            for at in 0..DIGITS {
+                let (mut other, mut swapped) = (right.clone(), right.clone());
+                other[at] = b'0' + (other[at] - b'0' + 1 + seed % 9) % 10;
+                swapped.swap(at, at.saturating_sub(1));
+                for wrong in [other, swapped].into_iter().filter(|it| *it != right) {
+                    assert_eq!(Number::parse(str::from_utf8(&wrong).unwrap()), None);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,139 @@
+//! Any table of a bank as a file: a journal, a list of deeds, a trial balance.
+
+use crate::money::Money;
+use crate::text::{one_line, shorten};
+use crate::xlsx::{CELL_MAX, Looks, excel_day, sums, write_sum};
+use crate::{WriteError, csv, date};
+use rust_xlsxwriter::{Workbook, Worksheet};
+
+/// The least and the most that a column is wide, in characters.
+const WIDTH: (usize, usize) = (8, 60);
+
+/// What stands in one place of a table.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Cell {
+    /// Whatever somebody wrote: it stays text in every spreadsheet.
+    Text(String),
+    /// A number that programs compare: its zeros stay, without a mark before them.
+    Code(String),
+    /// A day: `2026-12-01`.
+    Day(String),
+    /// A time of day: `14:05`.
+    Time(String),
+    /// Minor units, and their currency.
+    Sum(i64, String),
+}
+
+impl From<String> for Cell {
+    fn from(text: String) -> Self {
+        Self::Text(text)
+    }
+}
+
+impl From<&str> for Cell {
+    fn from(text: &str) -> Self {
+        Self::Text(text.to_owned())
+    }
+}
+
+impl Cell {
+    fn plain(&self) -> Result<String, WriteError> {
+        Ok(match self {
+            Cell::Code(code) if code.starts_with(char::is_alphanumeric) => one_line(code),
+            Cell::Text(text) | Cell::Code(text) => csv::cell(text),
+            Cell::Day(text) | Cell::Time(text) => text.clone(),
+            Cell::Sum(minor, currency) => Money::of(currency)?.plain(*minor),
+        })
+    }
+}
+
+/// Rows under a line of names.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Table {
+    /// What its sheet is called.
+    pub name: &'static str,
+    /// What its columns are called.
+    pub columns: Vec<&'static str>,
+    /// As many cells each.
+    pub rows: Vec<Vec<Cell>>,
+}
+
+impl Table {
+    /// Comma-separated lines in UTF-8, by RFC 4180. Excel reads them rightly only behind a byte order mark.
+    ///
+    /// # Errors
+    /// When a currency is none.
+    pub fn csv(&self) -> Result<String, WriteError> {
+        let mut file = String::new();
+        csv::push(&mut file, self.columns.iter().copied());
+        for row in &self.rows {
+            let cells: Vec<String> = row.iter().map(Cell::plain).collect::<Result<_, _>>()?;
+            csv::push(&mut file, cells.iter().map(String::as_str));
+        }
+        Ok(file)
+    }
+
+    fn fill(&self, sheet: &mut Worksheet, looks: &Looks) -> Result<(), WriteError> {
+        let mut widths: Vec<usize> = self.columns.iter().map(|name| name.len()).collect();
+        for (row, cells) in (1..).zip(&self.rows) {
+            for ((column, cell), width) in (0..).zip(cells).zip(&mut widths) {
+                *width = cell.plain()?.chars().count().max(*width);
+                match cell {
+                    Cell::Text(text) if text.is_empty() => {}
+                    Cell::Text(text) | Cell::Code(text) | Cell::Time(text) => {
+                        sheet.write_string(row, column, shorten(&one_line(text), CELL_MAX))?;
+                    }
+                    Cell::Day(day) => {
+                        let day = excel_day(date::Day::parse(day)?)?;
+                        sheet.write_datetime_with_format(row, column, &day, &looks.date)?;
+                    }
+                    Cell::Sum(minor, currency) => {
+                        let money = Money::of(currency)?;
+                        write_sum(sheet, (row, column), &money, *minor, &sums(&money))?;
+                    }
+                }
+            }
+        }
+        for ((column, name), width) in (0..).zip(&self.columns).zip(widths) {
+            sheet.write_string_with_format(0, column, *name, &looks.header)?;
+            // The arrow of the filter, and the commas of a sum, take room.
+            sheet.set_column_width(column, (width + 4).clamp(WIDTH.0, WIDTH.1) as u32)?;
+        }
+        let last = self.columns.len().saturating_sub(1) as u16;
+        sheet.autofilter(0, 0, self.rows.len() as u32, last)?.set_freeze_panes(1, 0)?;
+        sheet.set_landscape().set_print_fit_to_pages(1, 0).set_repeat_rows(0, 0)?;
+        Ok(())
+    }
+}
+
+/// A workbook with a sheet for each table.
+///
+/// # Errors
+/// When a day or a currency is none, or a table has more rows than a sheet.
+pub fn workbook(tables: &[Table]) -> Result<Vec<u8>, WriteError> {
+    let (mut workbook, looks) = (Workbook::new(), Looks::new());
+    for table in tables {
+        table.fill(workbook.add_worksheet().set_name(table.name)?, &looks)?;
+    }
+    Ok(workbook.save_to_buffer()?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use calamine::{Data, Reader, Xlsx};
+    use std::io::Cursor;
+
+    #[test]
+    fn text_stays_text_and_sums_are_numbers() {
+        let sum = Cell::Sum(-125_050, "INR".to_owned());
+        let rows = vec![vec![Cell::Day("2026-12-21".to_owned()), "=1+1, आशा".into(), sum]];
+        let table = Table { name: "Journal", columns: vec!["Date", "Note", "Sum"], rows };
+        assert_eq!(table.csv().unwrap(), "Date,Note,Sum\r\n2026-12-21,\"'=1+1, आशा\",-1250.50\r\n");
+        let mut read = Xlsx::new(Cursor::new(workbook(&[table]).unwrap())).unwrap();
+        let sheet = read.worksheet_range("Journal").unwrap();
+        assert!(matches!(sheet[(1, 0)], Data::DateTime(_)));
+        assert_eq!(sheet[(1, 1)], Data::String("=1+1, आशा".to_owned()));
+        assert_eq!(sheet[(1, 2)], Data::Float(-1250.5));
+    }
+}

@@ -1,0 +1,216 @@
+//! A bank's second month, in browsers: a teller's day that ends with an auditor, four customers of one name, and a switch.
+
+use super::{Desk, SCREEN, clerk, do_it, end_of_last_month, follow};
+use crate::phones::keep;
+use hundi_testnet::browser::{Driver, Window};
+use hundi_testnet::counter::{Counter, PHONE};
+use serde_json::{Value, json};
+
+fn open(window: &Window<'_>, place: &str) {
+    window.run(&format!("location.hash = '#/{place}'")).unwrap();
+}
+
+/// What the first table shows in its main column, once that is as expected.
+fn shows(window: &Window<'_>, expected: &[&str]) {
+    let script = "return [...document.querySelectorAll('main tbody tr:not([hidden]) td.main')].map((it) => it.innerText)";
+    let is_so = || {
+        let rows: Vec<String> = serde_json::from_value(window.run(script)?)?;
+        Ok(rows.len() == expected.len()
+            && rows.iter().zip(expected).all(|(row, it)| row.contains(it)))
+    };
+    window.until(is_so, &expected.join(", ")).unwrap();
+}
+
+/// Presses a button, and returns name and text of the file that the browser would save.
+fn saved(window: &Window<'_>, button: &str) -> (String, String) {
+    let catch = "window.saved = null; const make = URL.createObjectURL;
+        URL.createObjectURL = (file) => make(window.file = file);
+        HTMLAnchorElement.prototype.click = function () { this.download ? window.saved = this.download : HTMLElement.prototype.click.call(this); }";
+    window.run(catch).unwrap();
+    window.press(button).unwrap();
+    window.until(|| Ok(window.run("return window.saved")?.is_string()), button).unwrap();
+    serde_json::from_value(
+        window.run("return window.file.text().then((text) => [window.saved, text])").unwrap(),
+    )
+    .unwrap()
+}
+
+#[test]
+fn a_teller_works_from_float_to_count_and_the_month_goes_to_an_auditor() {
+    let end = end_of_last_month();
+    let (desk, driver) = (Desk::open(), Driver::start().unwrap());
+    let (_, account) = desk.person("Asha Verma", 11, 3_600);
+    let tara = desk.log_in(&driver, "tara", "teller", false);
+    open(&tara, &format!("do/accounts-fund?account={account}"));
+    tara.sees("You have no open till.").unwrap();
+    follow(&tara, "Open a till");
+    do_it(&tara, &[("float_minor", "2000")], "Morning", "Open the till");
+    for (kind, sum, slip, button) in [
+        ("accounts-fund", "5000", "118", "Pay ₹5,000.00 in"),
+        ("withdraw", "200", "119", "Pay ₹200.00 out"),
+    ] {
+        open(&tara, &format!("do/{kind}?account={account}"));
+        do_it(&tara, &[("amount_minor", sum), ("slip", slip)], "Cash", button);
+        tara.sees("Print the receipt").unwrap();
+    }
+    tara.sees("Cash paid out · नकद निकासी").unwrap();
+    keep(&tara, "desk-receipt");
+
+    // The count shows that a zero was too many.
+    follow(&tara, "Tills");
+    follow(&tara, "See it, or count it");
+    tara.write("#field-counted_minor", "2290").unwrap();
+    tara.sees("₹4,510.00 is missing.").unwrap();
+    keep(&tara, "desk-count");
+    let wrong: Value = desk.client().get("/v1/deeds?slip=118").unwrap();
+    tara.run(&format!(
+        "document.querySelector('a[href$=\"{}\"]').click()",
+        wrong["deeds"][0]["id"].as_str().unwrap()
+    ))
+    .unwrap();
+    follow(&tara, "Correct the sum");
+    do_it(&tara, &[("corrected_minor", "500")], "Typed wrongly", "Correct to ₹500.00");
+    tara.sees("Corrected from ₹5,000.00 to ₹500.00").unwrap();
+    follow(&tara, "Tills");
+    follow(&tara, "See it, or count it");
+    tara.sees("₹10.00 is missing.").unwrap();
+    tara.write("#field-looked", " ").unwrap();
+    tara.write("#field-why", "Gave wrong change").unwrap();
+    tara.press("Close the till").unwrap();
+    tara.sees("Counted by TARA").unwrap();
+    keep(&tara, "desk-till");
+    open(&tara, &format!("customers/{account}/statement"));
+    tara.sees("Corrected by the bank Slip 118").unwrap();
+
+    desk.client().post::<Value>(&format!("/v1/days/{end}/close"), &json!({})).unwrap();
+    let audra = desk.log_in(&driver, "audra", "auditor", true);
+    open(&audra, &format!("journal?from={end}&to=2999-12-31&by=tara"));
+    shows(&audra, &["Till difference", "Correction", "Cash out", "Cash in"]);
+    keep(&audra, "desk-journal");
+    audra.run("[...document.querySelectorAll('th button')].find((it) => it.innerText === 'Sum').click()").unwrap();
+    shows(&audra, &["Correction", "Till difference", "Cash out", "Cash in"]);
+    let (_, rows) = saved(&audra, "Save these rows");
+    assert!(rows.lines().nth(1).unwrap().ends_with(r#""-4500.00","TARA","Slip 118""#), "{rows}");
+    assert_eq!(saved(&audra, "Posting file").1.lines().count(), 9);
+    open(&audra, "books/audit");
+    let (name, file) = saved(&audra, "Save the auditor's file");
+    assert!(name == format!("audit-{}.xlsx", &end[..7]) && file.starts_with("PK"), "{name}");
+    open(&audra, &format!("customers/{account}"));
+    audra.sees("Set aside for devices").unwrap();
+    assert!(!audra.text().unwrap().contains("Money in"), "an auditor is offered nothing");
+}
+
+#[test]
+fn four_of_one_name_are_told_apart_and_a_switch_reaches_their_pages() {
+    let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let post = |path: &str, body: Value| -> Value { bank.client().post(path, &body).unwrap() };
+    let wallet = bank.welcome(&driver, "Lakshmi Devi", false).unwrap();
+    let [a, b, c] = [("Rampur", "1980"), ("Sitapur", "12.03.1975"), ("Rampur", "1999")].map(
+        |(address, born)| {
+            let account = post(
+                "/v1/accounts",
+                json!({ "name": "Lakshmi Devi", "currency": "INR" }),
+            )["account"]
+                .as_str()
+                .unwrap()
+                .to_owned();
+            post(
+                &format!("/v1/accounts/{account}/details"),
+                json!({ "address": address, "born": born }),
+            );
+            account
+        },
+    );
+    let meera = clerk(bank.client(), &driver, ("meera", "reviewer"), SCREEN, false);
+    meera.write("input[type=search]", "lakshmi").unwrap();
+    meera.sees("born 12 Mar 1975 · Sitapur").unwrap();
+    keep(&meera, "desk-four");
+    meera.write("input[type=search]", " rampur").unwrap();
+    meera.sees("2 found").unwrap();
+    meera.press("born 1980").unwrap();
+    follow(&meera, "Details");
+    meera.press("Change the details").unwrap();
+    meera.write("#field-email", "devi@example.org").unwrap();
+    meera.write("#field-why", "At the counter").unwrap();
+    meera.press("Keep the details").unwrap();
+    meera.sees("Number for commands").unwrap();
+    keep(&meera, "desk-details");
+    follow(&meera, "Merge with another customer");
+    meera.write("#field-other", "lakshmi 1999").unwrap();
+    meera.press("born 1999").unwrap();
+    meera.write("#field-why", "One person").unwrap();
+    meera.press("Merge them").unwrap();
+    meera.sees("Waits for a second person").unwrap();
+    // Who asked sees the outcome where she is.
+    let waiting: Value = bank.client().get("/v1/deeds?state=waits").unwrap();
+    post(
+        &format!("/v1/deeds/{}/second", waiting["deeds"][0]["id"].as_str().unwrap()),
+        json!({ "agree": true }),
+    );
+    meera.sees("Done").unwrap();
+    let merged: Value = bank.client().get(&format!("/v1/accounts/{c}/details")).unwrap();
+    assert_eq!(
+        (&merged["email"], merged["accounts"].as_array().unwrap().len()),
+        (&json!("devi@example.org"), 2)
+    );
+
+    post(&format!("/v1/accounts/{a}/fund"), json!({ "amount_minor": 10_000 }));
+    let link = post("/v1/holders", json!({ "account": a, "email": "devi@example.org", "tier": 1 }));
+    let lakshmi = driver.open(PHONE, true).unwrap();
+    lakshmi.go(link["url"].as_str().unwrap()).unwrap();
+    lakshmi.write("#password", "correct horse battery").unwrap();
+    lakshmi.press("Save and log in").unwrap();
+    lakshmi.sees("Your details").unwrap();
+    let reload = |window: &Window<'_>| window.run("location.reload()").map(drop).unwrap();
+    let pay = |key: &str| {
+        let script = format!(
+            "return fetch('/v1/payments', {{ method: 'POST', body: JSON.stringify({{ to: '{b}', amount_minor: 100 }}), headers: {{
+                'content-type': 'application/json', 'idempotency-key': '{key}', authorization: `Bearer ${{localStorage['counter.token']}}` }} }}).then((it) => it.status)"
+        );
+        lakshmi.run(&script).unwrap()
+    };
+
+    open(&meera, "switches");
+    follow(&meera, "Switch off");
+    do_it(
+        &meera,
+        &[("notice", "We repair our computers until six.")],
+        "Maintenance",
+        "Switch it off",
+    );
+    for window in [&lakshmi, &wallet] {
+        reload(window);
+        window
+            .sees(
+                "switched off paying from your account for now. We repair our computers until six.",
+            )
+            .unwrap();
+    }
+    keep(&lakshmi, "counter-off");
+    keep(&wallet, "wallet-off");
+    assert_eq!(pay("a"), 403);
+    open(&meera, &format!("customers/{c}/refusals"));
+    meera.sees("“The bank has switched off paying from accounts for now: We repair").unwrap();
+    keep(&meera, "desk-refusals");
+    open(&meera, "switches");
+    follow(&meera, "Switch on");
+    do_it(&meera, &[], "It is over", "Switch it on");
+    assert_eq!(pay("b"), 200);
+
+    // She pauses her account, and her page breaks.
+    open(&lakshmi, "pause");
+    lakshmi.press("Pause your account").unwrap();
+    lakshmi.sees("Your account is paused.").unwrap();
+    assert_eq!(pay("c"), 403);
+    lakshmi.press("Resume your account").unwrap();
+    lakshmi.sees("Nothing is paid online until").unwrap();
+    assert_eq!(pay("d"), 200);
+    lakshmi.run("import('/counter/parts.js').then(({ nameOf }) => setTimeout(nameOf))").unwrap();
+    let has_broken =
+        || Ok(bank.client().get::<Value>("/v1/crashes")?["pages"]["counter"]["crashes"] == 1);
+    meera.until(has_broken, "the report").unwrap();
+    open(&meera, "figures");
+    meera.sees("parts.js:").unwrap();
+    meera.sees("Account is paused").unwrap();
+    keep(&meera, "desk-figures");
+}
