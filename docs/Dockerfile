@@ -1,6 +1,7 @@
 # A gateway in a container. From the root of the source:
 #   docker build --file docs/Dockerfile --tag hundi-gateway .
 # No secret is needed to build it, and none is in it. compose.yml, beside this file, runs two of them.
+# The page for phones is not in it: compose.phones.yml mounts it.
 FROM rust:1.95-slim-bookworm AS build
 WORKDIR /source
 COPY Cargo.toml Cargo.lock ./

@@ -1,5 +1,5 @@
 # Rules for Prometheus: what somebody has to look at, by the metrics of hundi-gateway. What to do about
-# each is under its name in docs/operators.md.
+# each is under its name in docs/watching.md.
 groups:
   - name: hundi-gateway
     rules:

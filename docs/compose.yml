@@ -1,7 +1,8 @@
 # A bank on one machine: two gateways over one PostgreSQL. From the root of the source:
 #   docker compose --file docs/compose.yml up --build --detach
 # The first start makes the bank: its keys, its network, a password for the database. Each is in a volume
-# of its own, so that nobody sees more than it needs. docs/operators.md, "In containers", has the rest.
+# of its own, so that nobody sees more than it needs. docs/running.md, "In containers", has the rest.
+# compose.phones.yml adds the page for phones.
 name: hundi
 
 x-gateway: &gateway
@@ -12,7 +13,7 @@ x-gateway: &gateway
   environment:
     # Without TLS: the two talk inside this machine. A database elsewhere has it.
     HUNDI_GATEWAY_STORE: postgres://hundi@postgres/hundi?sslmode=disable
-    # Its secrets are in a file, which is for a demo only: a bank's are in an HSM (docs/operators.md).
+    # Its secrets are in a file, which is for a demo only: a bank's are in an HSM (docs/running.md).
     HUNDI_GATEWAY_PROFILE: demo
   # The bank's directory is lent to each gateway; what it writes is its own. A gateway that takes a certificate
   # out again does so in its copy, until there is a newer one.
@@ -91,7 +92,7 @@ services:
   gateway-a: &running
     <<: *gateway
     command: [run]
-    # For phones: the first port, on an address that they reach. The second tells whoever watches.
+    # For other nodes: the first port, on an address that they reach. The second tells whoever watches.
     ports: ["127.0.0.1:4001:4001", "127.0.0.1:8081:8081"]
     volumes:
       - gateway-a:/var/lib/hundi-gateway
