@@ -24,6 +24,7 @@ import { Payment } from "/desk/screens/payment.js";
 import { Review } from "/desk/screens/review.js";
 import { Reviews } from "/desk/screens/reviews.js";
 import { Staff } from "/desk/screens/staff.js";
+import { Programs } from "/desk/screens/programs.js";
 import { Off, Switches } from "/desk/screens/switches.js";
 import { Till, Tills } from "/desk/screens/tills.js";
 import { Today } from "/desk/screens/today.js";
@@ -35,9 +36,9 @@ const SCREENS = {
   __proto__: null,
   today: [Today], customers: [Customers, Customer], devices: [Device, Device], payments: [Payment, Payment], deeds: [Deeds, Deed],
   do: [Form, Form], reviews: [Reviews, Review], books: [Books, Books], invitations: [Invitations], applications: [Applications], limits: [Limits], staff: [Staff], me: [Me],
-  tills: [Tills, Till], journal: [Journal], calls: [Calls], figures: [Figures], switches: [Switches],
+  tills: [Tills, Till], journal: [Journal], calls: [Calls], figures: [Figures], switches: [Switches], programs: [Programs],
 };
-const MENU = ["today", "customers", "tills", "calls", "applications", "invitations", "limits", "reviews", "deeds", "journal", "books", "figures", "switches"];
+const MENU = ["today", "customers", "tills", "calls", "applications", "invitations", "limits", "reviews", "deeds", "journal", "books", "figures", "switches", "programs"];
 /** What `hundi history` and the phones show of a payment. */
 const PAYMENT = /^(?:\s*[0-9a-f]){64}$/i;
 

@@ -1,7 +1,8 @@
 // What a deed names, for people.
 
 import { html } from "/page/vendor/preact.js";
-import { to } from "/desk/address.js";
+import { at, to } from "/desk/address.js";
+import { useData } from "/desk/data.js";
 import { isSum } from "/desk/fields.js";
 import { HolderName } from "/desk/holders.js";
 import { Customer, deviceName } from "/desk/owner.js";
@@ -10,10 +11,18 @@ import { Booked } from "/desk/receipt.js";
 import { weekday } from "/desk/when.js";
 import { has, say, sayMany } from "/desk/words.js";
 
+/** A key by its name, a webhook by its address, while it is there. */
+function Program({ of, id }) {
+  const found = useData(at([of])).data?.[of].find((it) => it.id === id);
+  return found?.name ?? found?.url ?? short(id);
+}
+
 function shown(name, value, { currency, owner }) {
   if (isSum(name)) return currency ? html`<${Sum} minor=${value} currency=${currency} />` : value;
   if (["account", "to", "other"].includes(name)) return html`<${Customer} account=${value} numbered />`;
   if (name === "of") return html`<${Booked} id=${value} />`;
+  if (name === "program" || name === "webhook") return html`<${Program} of=${name === "program" ? "keys" : "webhooks"} id=${value} />`;
+  if (name === "rights") return value.map((it) => say(`right-${it}`)).join(", ");
   if (name === "till") return html`<a href=${to(["tills", value])}>${short(value)}</a>`;
   if (value === "") return html`<span class="soft">${say("taken-away")}</span>`;
   if (name === "holder") return html`<${HolderName} holder=${value} links />`;

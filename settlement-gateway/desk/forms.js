@@ -13,6 +13,7 @@ export const FORMS = {
   accounts: ["name", "currency"], "accounts-name": ["name"], "accounts-close": [],
   "accounts-links": ["other"], "accounts-export": [], "accounts-merge": ["other"], "accounts-erase": [], "accounts-pause": [], "accounts-resume": [],
   "accounts-village": ["box", "payments", "days"], "switches-off": ["way", "group", "notice"], "switches-on": [],
+  "keys-end": [], "webhooks-replay": [], "webhooks-remove": [],
   grants: ["limit_minor", "cap_minor", "guarantee_minor", "expires_s", "claim_s", "credit", "bearer"], limits: ["limit_minor", "show_name"], "devices-label": ["label"], freezes: ["reason"],
   invitations: ["name", "currency", ...INVITED], "invitations-withdraw": [], "invitations-confirm": ["digits"],
   "days-close": [], clearings: [], settle_window: ["currency", ...MOVES], receive_window: ["currency", ...MOVES], resume: ["lost"],

@@ -5,7 +5,7 @@ import { at } from "/desk/address.js";
 /** What `POST /v1/operations` does, by its `kind`. */
 const OPERATIONS = ["withdraw", "transfer", "provision", "take_back", "pay_out", "recover", "write_off", "settle_window", "receive_window"];
 /** What the number in a path is, by the word before it. */
-const NAMED = { accounts: "account", devices: "author", cases: "author", days: "date", staff: "login", holders: "holder", clearings: "bank", tills: "till" };
+const NAMED = { accounts: "account", devices: "author", cases: "author", days: "date", staff: "login", holders: "holder", clearings: "bank", tills: "till", keys: "program", webhooks: "webhook" };
 /** Requests that end with what they are about: `/v1/clearings/2`. */
 const isNumbered = (of, last) => of === "clearings" && /^\d+$/.test(last);
 

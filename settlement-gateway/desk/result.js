@@ -21,7 +21,7 @@ import { money, say } from "/desk/words.js";
 const WAITS_MS = 3_000;
 
 /** What nobody does twice in a row. */
-const ONCE = ["tills", "accounts-correct", "accounts-merge", "accounts-erase", "accounts-pause", "accounts-resume", "accounts-close", "switches-on"];
+const ONCE = ["tills", "accounts-correct", "accounts-merge", "accounts-erase", "accounts-pause", "accounts-resume", "accounts-close", "switches-on", "keys-end", "webhooks-replay", "webhooks-remove"];
 
 const MARKS = { done: "✓", waits: "◔", refused: "✕", declined: "✕", unclear: "?" };
 
@@ -112,6 +112,7 @@ export function Result({ deed: first, changed, again }) {
       ${owner && html`<${Do} href=${to(["customers", owner.account])}>${owner.name}</${Do}>`}
       <${Do} href=${to(["deeds", deed.id])}>${say("the-deed")}</${Do}>
       ${kind.startsWith("switches") && html`<${Do} href=${to(["switches"])}>${say("screen-switches")}</${Do}>`}
+      ${/^(keys|webhooks)/.test(kind) && html`<${Do} href=${to(["programs"])}>${say("screen-programs")}</${Do}>`}
       ${isApplication && html`<${Do} href=${to(["applications"])}>${say("screen-applications")}</${Do}>`}
       ${again && !ONCE.includes(kind) && !isApplication && html`<button onClick=${again}>${say("one-more")}</button>`}
     </p>`;

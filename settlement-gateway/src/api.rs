@@ -33,7 +33,7 @@ type App = State<Arc<Service>>;
 
 /// What a program has to know before it asks.
 const ABOUT: &str = "What the staff of a bank, and their programs, may ask its gateway. In the gateway's directory, \
-    `api.json` has the address, and `api.token` the token, which changes with every start. Amounts are whole minor \
+    `api.json` has the address, and `api.token` the token, which changes with every start; programs get a key instead. Amounts are whole minor \
     units of a currency, times are Unix seconds.";
 
 /// Every route.
@@ -87,6 +87,7 @@ pub(crate) fn router(shared: Arc<Service>) -> Router {
         .merge(health)
         .finish::<wire::Problem>("The gateway of a bank", ABOUT)
         .merge(desk::files::routes())
+        .merge(crate::follow::routes(&shared, crate::follow::Side::Staff))
         .fallback(|| async { Problem::not_found("no such resource: docs/commands.md lists them") })
         .method_not_allowed_fallback(|| async {
             let detail = "this resource is not used so: docs/commands.md says how";

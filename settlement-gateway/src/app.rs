@@ -318,6 +318,7 @@ pub async fn build(config: Config) -> Result<Application, BuildError> {
         desk: Desk::new(desk, name, address),
         dir: home.dir().to_path_buf(),
         backups: Mutex::default(),
+        feed: crate::service::feed::Feed::default(),
     });
     let epoch = Duration::from_secs(u64::from(network.definition().epoch_seconds));
     let people = people.map(|(listener, url, page)| {
@@ -552,6 +553,8 @@ impl Application {
         intakes.spawn(own::run(Arc::clone(&shared)));
         intakes.spawn(crate::service::holds::run(Arc::clone(&shared)));
         intakes.spawn(crate::service::crashes::run(Arc::clone(&shared)));
+        intakes.spawn(crate::service::feed::live::run(Arc::clone(&shared)));
+        intakes.spawn(crate::webhooks::run(Arc::clone(&shared)));
         intakes.spawn(people::clear_board(Arc::clone(&shared)));
         let stopped = Arc::new(Notify::new());
         let operations = operations.map(|kept| {

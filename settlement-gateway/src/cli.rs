@@ -4,12 +4,14 @@ mod accounts;
 mod books;
 mod cases;
 mod clearings;
+mod events;
 mod grants;
 mod invitations;
 mod keys;
 mod limits;
 mod moment;
 mod payment;
+mod programs;
 mod rebuild;
 mod run;
 mod setup;
@@ -100,6 +102,14 @@ enum Command {
     /// Who works at the desk: the pages for the bank's staff.
     #[command(subcommand)]
     Staff(staff::StaffCommand),
+    /// Keys by which the bank's programs ask.
+    #[command(subcommand)]
+    ApiKey(programs::KeyCommand),
+    /// Addresses to which events are posted.
+    #[command(subcommand)]
+    Webhook(programs::WebhookCommand),
+    /// Print what has happened, one JSON object a line.
+    Events(events::EventsArgs),
     /// What became of a payment or refund.
     Payment {
         /// Its id, as the history of either phone has it.
@@ -162,6 +172,7 @@ pub(crate) fn execute(args: Args) -> Result<Report, Failure> {
         manual::write::<Args>(folder).map_err(Failure::lacks)?;
         return Ok(Report::new("", json!({ "folder": folder })));
     }
+    let json = args.json;
     let dir = match args.dir {
         Some(dir) => dir,
         None => default_dir("hundi-gateway")?,
@@ -179,6 +190,7 @@ pub(crate) fn execute(args: Args) -> Result<Report, Failure> {
             Err(HomeError::AlreadyInitialised(dir).into())
         }
         Command::Run(args) => run::run(home, args),
+        Command::Events(args) => events::execute(&home, &args, json),
         Command::Migrate(args) => books::migrate(&home, args),
         Command::Audit(args) => books::audit(&home, args),
         Command::Backup(args) => rebuild::backup(&home, args),
@@ -194,6 +206,8 @@ fn with_client(client: &Client, command: Command) -> Result<Report, Failure> {
     match command {
         Command::Account(command) => accounts::execute(client, command),
         Command::Staff(command) => staff::execute(client, command),
+        Command::ApiKey(command) => programs::key(client, command),
+        Command::Webhook(command) => programs::webhook(client, command),
         Command::Operate(args) => accounts::operate(client, &args),
         Command::Village(args) => villages::execute(client, &args),
         Command::Limit(args) => limits::execute(client, &args),
@@ -219,6 +233,7 @@ fn with_client(client: &Client, command: Command) -> Result<Report, Failure> {
         | Command::Root
         | Command::Key(_)
         | Command::Run(_)
+        | Command::Events(_)
         | Command::Migrate(_)
         | Command::Audit(_)
         | Command::Backup(_)

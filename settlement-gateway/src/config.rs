@@ -9,8 +9,10 @@ use crate::store::Place;
 use crate::zone::Zone;
 use hundi_node::daemon::Bluetooth;
 use hundi_node::home::Home;
+use ipnet::IpNet;
 use postings::Column;
 use std::net::SocketAddr;
+use std::num::NonZeroU32;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -82,6 +84,39 @@ pub struct Desk {
     pub first_payment_after_h: u32,
     /// The calling code of phone numbers that are written without one.
     pub phone_country: u16,
+    /// What programs may do.
+    pub programs: Programs,
+}
+
+/// Bounds for customers' programs, and for webhooks.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Programs {
+    /// For each key of a customer.
+    pub payments_per_minute: NonZeroU32,
+    /// The same of all other requests.
+    pub requests_per_minute: NonZeroU32,
+    /// The same.
+    pub requests_per_hour: NonZeroU32,
+    /// Whether those hold for customers' logins, too.
+    pub limit_logins: bool,
+    /// Other sites whose pages may ask the counter.
+    pub origins: Vec<String>,
+    /// Where webhooks may go besides the public internet.
+    pub webhook_networks: Vec<IpNet>,
+}
+
+impl Default for Programs {
+    fn default() -> Self {
+        let limit = |count| NonZeroU32::new(count).unwrap_or(NonZeroU32::MIN);
+        Self {
+            payments_per_minute: limit(10),
+            requests_per_minute: limit(60),
+            requests_per_hour: limit(1_000),
+            limit_logins: false,
+            origins: Vec::new(),
+            webhook_networks: Vec::new(),
+        }
+    }
 }
 
 impl Default for Desk {
@@ -94,6 +129,7 @@ impl Default for Desk {
             posting_columns: Column::USUAL.to_vec(),
             first_payment_after_h: 0,
             phone_country: 91,
+            programs: Programs::default(),
         }
     }
 }

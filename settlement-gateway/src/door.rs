@@ -6,6 +6,7 @@ use crate::service::command::{Call, Caller, Command, Takes};
 use crate::service::customer::{self, Me, key};
 use crate::service::{COMMANDS, Service, calls, noted};
 use crate::wire::deeds::REASON_HEADER;
+use crate::wire::programs::Key;
 use axum::RequestExt;
 use axum::extract::{DefaultBodyLimit, FromRequest, Path, Request};
 use axum::http::header;
@@ -23,6 +24,12 @@ pub(crate) fn for_customers<S: Clone + Send + Sync + 'static>(app: &Arc<Service>
     routes(&customer::COMMANDS, app, of_customer)
 }
 
+/// Whether a request changes something, and by which route it is answered.
+pub(crate) fn route(request: &Request) -> crate::service::keys::Route<'_> {
+    let path = request.extensions().get::<axum::extract::MatchedPath>();
+    (!request.method().is_safe(), path.map_or("", |it| it.as_str()))
+}
+
 async fn of_staff(
     command: &Command,
     call: Call<Asker>,
@@ -32,9 +39,17 @@ async fn of_staff(
     let is_noted = command.is_change && !command.is_direct && !call.by.is_staff();
     let reason = request.headers().get(REASON_HEADER).filter(|_| is_noted);
     let reason = reason.map(|said| String::from_utf8_lossy(said.as_bytes()).trim().to_owned());
-    // Nothing else tells who has stopped the bank's payments.
-    let reason =
-        reason.or((is_noted && command.path.starts_with("/v1/switches")).then(String::new));
+    // Nothing else tells which program it was, or who has stopped the bank's payments or let a program in.
+    let is_grave =
+        ["/v1/switches", "/v1/keys", "/v1/webhooks"].iter().any(|it| command.path.starts_with(it));
+    let reason = match request.extensions().get::<Key>().filter(|_| is_noted) {
+        Some(key) => Some(
+            reason
+                .into_iter()
+                .fold(format!("Key {}", key.name), |key, said| format!("{key}: {said}")),
+        ),
+        None => reason.or((is_noted && is_grave).then(String::new)),
+    };
     let came = came(command.takes, request).await?;
     match reason {
         Some(reason) => noted::answer(command, call, came, reason).await,

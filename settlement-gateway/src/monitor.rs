@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
-use tokio::sync::mpsc;
+use tokio::sync::{Notify, mpsc};
 
 /// Where the gateway is in its life.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -133,6 +133,8 @@ pub(crate) struct Monitor {
     pub(crate) writes: Writes,
     /// What whoever renews limits looks at.
     pub(crate) limits: Lookout,
+    /// Wakes whoever tells followers.
+    pub(crate) happened: Notify,
 }
 
 impl Monitor {
@@ -144,6 +146,7 @@ impl Monitor {
             metrics: Metrics::new(),
             writes: Writes::default(),
             limits: Lookout::default(),
+            happened: Notify::new(),
         }
     }
 
@@ -219,6 +222,14 @@ impl Monitor {
         seen.tally.follow(events, bank);
         seen.look_at(bank);
         self.limits.follow(events);
+        if !events.is_empty() {
+            self.happened.notify_one();
+        }
+    }
+
+    /// The number of the last event that was decided.
+    pub(crate) fn events(&self) -> u64 {
+        self.seen().events
     }
 
     /// These outputs are about to be answered.

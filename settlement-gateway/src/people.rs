@@ -3,6 +3,7 @@
 
 mod account;
 mod board;
+mod callers;
 mod counter;
 mod files;
 mod join;
@@ -52,6 +53,7 @@ pub(crate) struct People {
     door: Door,
     parcels: Semaphore,
     passkeys: Passkeys,
+    callers: callers::Callers,
 }
 
 type Here = State<Arc<People>>;
@@ -60,7 +62,8 @@ impl People {
     pub(crate) fn new(app: Arc<Service>, network: Network, origin: String, page: Page) -> Self {
         let (door, parcels) = (Door::new(app.daemon.clone()), Semaphore::new(parcel::AT_ONCE));
         let passkeys = Passkeys::new(&origin, "people_url");
-        Self { app, network, origin, page, door, parcels, passkeys }
+        let callers = callers::Callers::new(&app.desk.rules.programs);
+        Self { app, network, origin, page, door, parcels, passkeys, callers }
     }
 }
 
@@ -89,6 +92,7 @@ pub(crate) fn router(people: Arc<People>) -> Router {
         .route("/v1/bank", get(bank))
         .route("/v1/link", get(link))
         .merge(phones)
+        .merge(crate::follow::routes(&people.app, crate::follow::Side::People))
         .merge(counter::router(&people))
         .fallback(|| async { Problem::not_found("there is nothing here: open the address alone") })
         .method_not_allowed_fallback(|| async {
@@ -98,6 +102,7 @@ pub(crate) fn router(people: Arc<People>) -> Router {
         .layer(middleware::from_fn(guard::challenge))
         .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
         .layer(middleware::from_fn_with_state(Arc::clone(&people), let_in))
+        .layer(middleware::from_fn_with_state(Arc::clone(&people), callers::across_sites))
         .layer(middleware::from_fn(protect))
         .layer(middleware::from_fn(guard::read_whole))
         .layer(middleware::from_fn_with_state(Arc::clone(&people.app.monitor), count))

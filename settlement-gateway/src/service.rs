@@ -22,6 +22,7 @@ mod deeds;
 pub(crate) mod desk;
 pub(crate) mod details;
 pub(crate) mod entries;
+pub(crate) mod feed;
 pub(crate) mod grants;
 mod handed;
 pub(crate) mod history;
@@ -31,6 +32,7 @@ mod invitations;
 mod journal;
 mod judge;
 mod kept;
+pub(crate) mod keys;
 mod limits;
 pub(crate) mod logins;
 mod merge;
@@ -53,12 +55,14 @@ pub(crate) mod switches;
 mod tills;
 mod transfers;
 mod villages;
+mod webhooks;
 
 use crate::bank::handle::BankHandle;
 use crate::monitor::Monitor;
 use crate::problem::Problem;
 use crate::register::Register;
 use crate::store::{JournalStore, StoreError};
+use crate::wire::staff::Role::Reviewer;
 use access::Access;
 use command::Command;
 use data_encoding::HEXLOWER;
@@ -93,6 +97,7 @@ pub(crate) static COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
         deeds::commands(),
         details::commands(),
         entries::commands(),
+        feed::commands(),
         grants::commands(),
         handed::commands(),
         history::commands(),
@@ -100,6 +105,7 @@ pub(crate) static COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
         holds::commands(),
         invitations::commands(),
         journal::commands(),
+        keys::commands(Reviewer),
         limits::commands(),
         logins::commands(),
         merge::commands(),
@@ -114,6 +120,7 @@ pub(crate) static COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
         tills::commands(),
         transfers::commands(),
         villages::commands(),
+        webhooks::commands(Reviewer),
     ];
     subjects.into_iter().flatten().collect()
 });
@@ -136,6 +143,7 @@ pub(crate) struct Service {
     pub(crate) people_url: Option<String>,
     pub(crate) desk: Desk,
     pub(crate) counter: customer::memory::Counter,
+    pub(crate) feed: feed::Feed,
     /// The gateway's directory.
     pub(crate) dir: PathBuf,
     /// Held by who makes a backup.

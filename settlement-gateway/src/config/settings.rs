@@ -43,7 +43,7 @@ pub struct Key {
 }
 
 /// Everything that can be set.
-pub const KEYS: [Key; 31] = [
+pub const KEYS: [Key; 37] = [
     Key {
         name: "profile",
         allowed: "bank, or demo for a bank whose secrets are in files",
@@ -188,6 +188,36 @@ pub const KEYS: [Key; 31] = [
         },
     },
     Key {
+        name: "payments_per_minute",
+        allowed: "a whole number from 1 on",
+        set: |it, text| text.parse().ok().map(|value| it.desk.programs.payments_per_minute = value),
+    },
+    Key {
+        name: "requests_per_minute",
+        allowed: "a whole number from 1 on",
+        set: |it, text| text.parse().ok().map(|value| it.desk.programs.requests_per_minute = value),
+    },
+    Key {
+        name: "requests_per_hour",
+        allowed: "a whole number from 1 on",
+        set: |it, text| text.parse().ok().map(|value| it.desk.programs.requests_per_hour = value),
+    },
+    Key {
+        name: "limit_logins",
+        allowed: "true or false",
+        set: |it, text| text.parse().ok().map(|value| it.desk.programs.limit_logins = value),
+    },
+    Key {
+        name: "origins",
+        allowed: "none, or addresses without a path, as in https://shop.example.org",
+        set: |it, text| list(text, origin).map(|value| it.desk.programs.origins = value),
+    },
+    Key {
+        name: "webhook_networks",
+        allowed: "none, or networks as in 10.1.0.0/16",
+        set: |it, text| list(text, network).map(|value| it.desk.programs.webhook_networks = value),
+    },
+    Key {
         name: "mdns",
         allowed: "true or false",
         set: |it, text| text.parse().ok().map(|value| it.mdns = value),
@@ -284,6 +314,19 @@ fn beside() -> PathBuf {
     let program = std::env::current_exe().unwrap_or_default();
     let packaged = program.with_file_name("../share/hundi-gateway/page");
     Some(packaged).filter(|it| it.is_dir()).unwrap_or_else(|| program.with_file_name("page"))
+}
+
+fn list<T>(text: &str, one: fn(&str) -> Option<T>) -> Option<Vec<T>> {
+    if text == "none" {
+        Some(Vec::new())
+    } else {
+        text.split(',').map(|it| one(it.trim())).collect()
+    }
+}
+
+/// A network, or one address.
+fn network(text: &str) -> Option<ipnet::IpNet> {
+    text.parse().ok().or_else(|| text.parse::<std::net::IpAddr>().ok().map(Into::into))
 }
 
 fn seconds(text: &str, allowed: RangeInclusive<u64>) -> Option<Duration> {

@@ -62,16 +62,27 @@ pub(super) fn router(people: &Arc<People>) -> Router<Arc<People>> {
         .merge(pages::routes("/counter", &pages::COUNTER))
 }
 
-/// Lets through who has logged in.
-async fn authorise(State(people): Here, mut request: Request, next: Next) -> Response {
-    match customer::logged_in(&people.app, guard::bearer(request.headers())).await {
-        Ok(customer) => {
-            request.extensions_mut().insert(customer.owner());
-            request.extensions_mut().insert(customer);
-            next.run(request).await
-        }
-        Err(problem) => problem.into_response(),
-    }
+/// Lets through who has logged in, or has a key that allows it, and has not asked too much.
+async fn authorise(
+    State(people): Here,
+    mut request: Request,
+    next: Next,
+) -> Result<Response, Problem> {
+    let customer = customer::logged_in(&people.app, guard::bearer(request.headers())).await?;
+    let route = door::route(&request);
+    customer.check_key(route)?;
+    let caller = match &customer.program {
+        Some((key, _)) => Some(&key.id),
+        None => Some(&customer.key).filter(|_| people.app.desk.rules.programs.limit_logins),
+    };
+    let (left, may) = caller.map_or((None, Ok(())), |caller| people.callers.count(caller, route));
+    request.extensions_mut().insert(customer.owner());
+    request.extensions_mut().insert(customer);
+    let response = match may {
+        Ok(()) => next.run(request).await,
+        Err(too_many) => too_many.into_response(),
+    };
+    Ok(left.into_iter().fold(response, |response, left| left.tell(response)))
 }
 
 /// Who has logged in, as handlers take it.

@@ -2,6 +2,7 @@
 //! ask for money.
 
 use super::Register;
+use super::feed::{Notice, with_notice};
 use super::rows::Columns;
 use super::sql::{Table, Whole};
 use crate::store::StoreError;
@@ -59,6 +60,11 @@ const REQUESTS_TO: &str = "SELECT id, payee, payer, amount, currency, memo, made
      WHERE payer = $1 ORDER BY made DESC LIMIT $2";
 const REQUESTS_OF: &str = "SELECT id, payee, payer, amount, currency, memo, made, expires, state FROM money_request \
      WHERE payee = $1 ORDER BY made DESC LIMIT $2";
+const TELL_ASKED: &str = "INSERT INTO drawer (kind, id, about, body) SELECT $1, $2, $3, $4 \
+     WHERE NOT EXISTS (SELECT id FROM money_request WHERE id = $5) ON CONFLICT (kind, id) DO NOTHING";
+const TELL_ANSWERED: &str = "INSERT INTO drawer (kind, id, about, body) SELECT $1, $2, $3, $4 \
+     WHERE EXISTS (SELECT id FROM money_request WHERE id = $5 AND state <> $6 AND state <> 'paid') \
+     ON CONFLICT (kind, id) DO NOTHING";
 /// What was paid stays so.
 const ANSWER: &str = "UPDATE money_request SET state = $1 WHERE id = $2 AND state <> 'paid'";
 
@@ -187,7 +193,11 @@ fn read(mut row: Columns) -> Option<Request> {
 }
 
 /// Keeps a request. The same again changes nothing.
-pub(crate) fn ask(register: &dyn Register, request: &Request) -> Result<(), StoreError> {
+pub(crate) fn ask(
+    register: &dyn Register,
+    request: &Request,
+    notice: &Notice,
+) -> Result<(), StoreError> {
     let row = vec![
         request.id.into(),
         request.payee.0.into(),
@@ -199,7 +209,8 @@ pub(crate) fn ask(register: &dyn Register, request: &Request) -> Result<(), Stor
         request.expires.into(),
         request.state.as_str().into(),
     ];
-    register.change(&[(ASK, row)]).map(drop)
+    let told = [notice.row()?, vec![request.id.into()]].concat();
+    with_notice(register, (TELL_ASKED, told), (ASK, row))
 }
 
 /// A request.
@@ -227,6 +238,8 @@ pub(crate) fn answer(
     register: &dyn Register,
     id: &[u8; 16],
     state: &'static str,
+    notice: &Notice,
 ) -> Result<(), StoreError> {
-    register.change(&[(ANSWER, vec![state.into(), (*id).into()])]).map(drop)
+    let told = [notice.row()?, vec![(*id).into(), state.into()]].concat();
+    with_notice(register, (TELL_ANSWERED, told), (ANSWER, vec![state.into(), (*id).into()]))
 }

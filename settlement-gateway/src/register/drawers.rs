@@ -28,11 +28,13 @@ const ADD: &str = "INSERT INTO drawer (kind, id, about, body) VALUES ($1, $2, $3
      ON CONFLICT (kind, id) DO NOTHING";
 const ONE: &str = "SELECT body FROM drawer WHERE kind = $1 AND id = $2";
 const ABOUT: &str = "SELECT body FROM drawer WHERE about = $1 AND kind = $2 ORDER BY id";
+const ABOUT_AFTER: &str =
+    "SELECT body FROM drawer WHERE about = $1 AND kind = $2 AND id > $3 ORDER BY id LIMIT 1000";
 const IDS: &str = "SELECT id FROM drawer WHERE about = $1 AND kind = $2";
 const AFTER: &str =
     "SELECT id, body FROM drawer WHERE kind = $1 AND id > $2 ORDER BY id LIMIT 1000";
-/// As many as that finds at most.
-const PART: usize = 1_000;
+/// As many as those find at most.
+pub(crate) const PART: usize = 1_000;
 const SWAP: &str = "UPDATE drawer SET body = $1 WHERE kind = $2 AND id = $3 AND body = $4";
 const FORGET: &str = "DELETE FROM drawer WHERE kind = $1 AND id = $2";
 const FORGET_ABOUT: &str = "DELETE FROM drawer WHERE about = $1 AND kind = $2";
@@ -64,7 +66,19 @@ impl<T: Serialize + DeserializeOwned + PartialEq> Drawer<T> {
         texts.map(|text| self.read(&text)).collect()
     }
 
-    /// The ids of that.
+    /// A part of that: what comes behind an id.
+    pub fn about_after(
+        &self,
+        register: &dyn Register,
+        about: &[u8; 16],
+        id: &[u8],
+    ) -> Result<Vec<T>, StoreError> {
+        let asked = vec![(*about).into(), self.kind.into(), Value::Bytes(id.into())];
+        let rows = if_migrated(register.select(&(ABOUT_AFTER, asked)))?;
+        rows.into_iter().filter_map(|mut row| row.text()).map(|text| self.read(&text)).collect()
+    }
+
+    /// The ids of all that is about one.
     pub fn ids(
         &self,
         register: &dyn Register,
@@ -200,11 +214,11 @@ impl<T: Serialize + DeserializeOwned + PartialEq> Drawer<T> {
         Ok(if_migrated(register.select(&one))?.pop().and_then(|mut row| row.text()))
     }
 
-    fn read(&self, text: &str) -> Result<T, StoreError> {
+    pub(super) fn read(&self, text: &str) -> Result<T, StoreError> {
         serde_json::from_str(text).map_err(|error| self.damaged(&error))
     }
 
-    fn write(&self, kept: &T) -> Result<Json, StoreError> {
+    pub(super) fn write(&self, kept: &T) -> Result<Json, StoreError> {
         serde_json::to_value(kept).map_err(|error| self.damaged(&error))
     }
 

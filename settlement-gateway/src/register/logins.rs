@@ -170,6 +170,7 @@ pub(crate) fn log_out_others(
 
 /// Somebody logs in no more.
 pub(crate) fn shut_out(register: &dyn Register, who: &str, now: u64) -> Result<(), StoreError> {
+    super::programs::end_all(register, who)?;
     let of_who = vec![who.into(), now.into()];
     let all = [
         (FORGET_PASSWORD, vec![who.into()]),

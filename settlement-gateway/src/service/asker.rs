@@ -51,6 +51,10 @@ impl Caller for Asker {
     type Role = Role;
     const READER: Role = Role::Auditor;
 
+    fn is_at_desk(&self) -> bool {
+        !self.login().is_empty()
+    }
+
     fn may(&self, command: &Command) -> Result<(), Problem> {
         let refused = |detail: &str| Err(Problem::forbidden(detail).because("not-allowed"));
         if self.role() == Role::Auditor && command.is_change {

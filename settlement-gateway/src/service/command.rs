@@ -2,8 +2,8 @@
 //! which path it is known, what it is for, and its function. Whoever asks, it is answered here.
 
 use super::asker::Asker;
-use super::customer::Me;
 use super::customer::key::Kind;
+use super::customer::{Customer, Me};
 use super::{COMMANDS, Service, reference};
 use crate::problem::{self, Asked, Body, Problem, Whole};
 use crate::wire::deeds::Waits;
@@ -27,6 +27,16 @@ pub(crate) trait Caller: Clone + Send + Sync + 'static {
 
     /// Whether this one may ask for it at a door.
     fn may(&self, command: &Command<Self>) -> Result<(), Problem>;
+
+    /// The customer, if it is one.
+    fn customer(&self) -> Option<&Customer> {
+        None
+    }
+
+    /// Whether it is a member of the staff, now or by a deed.
+    fn is_at_desk(&self) -> bool {
+        false
+    }
 }
 
 /// Who asks, and what for.

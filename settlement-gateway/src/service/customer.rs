@@ -16,7 +16,7 @@ mod rules;
 mod shares;
 
 use super::command::{self, Caller};
-use super::{Service, parse};
+use super::{Service, feed, keys, parse, webhooks};
 use crate::clock::now;
 use crate::passkeys::Owner;
 use crate::problem::Problem;
@@ -24,6 +24,7 @@ use crate::register::holders::{self, Holder, State as Standing};
 use crate::register::switches::DEVICE_TIER;
 use crate::register::{self, Register, logins as known, notes};
 use crate::store::{AccountRow, StoreError};
+use crate::wire::programs::Key;
 use allowed::Bounds;
 use blake3::Hash;
 use hundi_api::counter::Holder as Told;
@@ -44,6 +45,9 @@ pub(crate) static COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
         requests::commands(),
         rules::commands(),
         shares::commands(),
+        feed::commands(),
+        keys::commands(Who::Owner),
+        webhooks::commands(Who::Program),
     ];
     subjects.into_iter().flatten().collect()
 });
@@ -73,14 +77,21 @@ pub(crate) enum Who {
     Anybody,
     /// Whoever has shown more than a device: somebody who has found a phone changes nothing about the others.
     Owner,
+    /// The same, or a program that such a one has given a key.
+    Program,
 }
 
 impl Caller for Me {
     type Role = Who;
     const READER: Who = Who::Anybody;
 
+    fn customer(&self) -> Option<&Customer> {
+        Some(self)
+    }
+
     fn may(&self, command: &Command) -> Result<(), Problem> {
-        if command.role == Who::Anybody || self.is_owner {
+        let is_program = command.role == Who::Program && self.program.is_some();
+        if command.role == Who::Anybody || self.is_owner || is_program {
             return Ok(());
         }
         let detail = "log in with your password or a passkey for that. A newer phone of yours reports an older one lost in its wallet, under \"Your account\"; else go to your bank";
@@ -106,6 +117,8 @@ pub(crate) struct Customer {
     bounds: Bounds,
     /// Whether nothing is paid from the accounts.
     is_paused: bool,
+    /// The key by which a program asks, and until when its secret is good.
+    pub(crate) program: Option<(Key, u64)>,
 }
 
 impl Customer {
@@ -121,6 +134,18 @@ impl Customer {
         let login = Some(phone.as_str()).filter(|it| !it.is_empty()).unwrap_or(name);
         let (who, login) = (self.key.clone(), login.to_owned());
         Some(Owner { who, login, name: name.clone() })
+    }
+
+    /// Fails if a program asks for what its key does not allow.
+    pub(crate) fn check_key(&self, route: keys::Route) -> Result<(), Problem> {
+        self.program
+            .as_ref()
+            .map_or(Ok(()), |(key, _)| keys::check(key, keys::customer_needs(route)))
+    }
+
+    /// All accounts, the closed ones too.
+    pub(crate) fn all_accounts(&self) -> Vec<CustomerId> {
+        self.accounts.iter().chain(&self.closed).map(|(account, _)| *account).collect()
     }
 
     /// Whether an account is one of the customer's.
@@ -173,17 +198,25 @@ pub(crate) async fn logged_in(app: &Service, token: Option<&str>) -> Result<Me, 
     let unknown = || Problem::unauthorised("log in again").because("no-login");
     let token = token.ok_or_else(unknown)?;
     let is_owner = token.starts_with(OF_OWNER);
+    let of_key = token.starts_with(keys::PREFIX).then(|| token.to_owned());
+    let refused = if of_key.is_some() { keys::unknown } else { unknown };
     let hash = blake3::hash(token.as_bytes());
     let token = *if token.starts_with(SCANNED) { scanned(&hash) } else { hash }.as_bytes();
     let changes = app.desk.changes_of_logins();
     if let Some((known, customer)) = app.counter.logins.get(&token)
         && known == changes
+        && customer.program.as_ref().is_none_or(|(_, ends)| now() < *ends)
     {
         return Ok(customer);
     }
     let found = app.registered(move |register| {
         let hash = Hash::from_bytes(token);
-        let Some((key, _)) = known::logged_in(register, hash, now())? else { return Ok(None) };
+        let found = match of_key {
+            Some(token) => keys::used(register, &token, now())?
+                .map(|(it, ends)| (it.who, Some((it.key, ends)))),
+            None => known::logged_in(register, hash, now())?.map(|(who, _)| (who, None)),
+        };
+        let Some((key, program)) = found else { return Ok(None) };
         let (holder, customers, bounds) = if let Some(id) = id_of(&key, "holder:") {
             let holder = holders::one(register, &id.0)?;
             let Some(holder) = holder.filter(|it| it.state == Standing::Active) else {
@@ -222,9 +255,10 @@ pub(crate) async fn logged_in(app: &Service, token: Option<&str>) -> Result<Me, 
             closed,
             bounds,
             is_paused,
+            program,
         })))
     });
-    let customer = found.await?.ok_or_else(unknown)?;
+    let customer = found.await?.ok_or_else(refused)?;
     app.counter.logins.keep(token, (changes, Arc::clone(&customer)));
     Ok(customer)
 }

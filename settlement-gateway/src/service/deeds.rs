@@ -217,7 +217,12 @@ pub(super) fn outcome(done: &Result<Vec<u8>, Problem>) -> (Became, Value, Option
     match done {
         Ok(answer) => {
             let mut answer: Value = serde_json::from_slice(answer).unwrap_or_default();
-            let link = answer.as_object_mut().and_then(|fields| fields.remove("url"));
+            // That of a webhook lets nobody in; its secret and that of a key are for whoever has made them alone.
+            let is_link = answer.get("types").is_none();
+            let link = answer.as_object_mut().and_then(|fields| {
+                fields.remove("secret");
+                is_link.then(|| fields.remove("url")).flatten()
+            });
             (Became::Done, answer, link)
         }
         Err(problem) => {

@@ -7,7 +7,7 @@ use crate::clock::now;
 use crate::passwords;
 use crate::problem::Problem;
 use crate::register::staff::Member;
-use crate::register::{Register, holders, logins, staff};
+use crate::register::{Register, holders, logins, programs, staff};
 use crate::wire::staff::Me;
 use blake3::Hash;
 use hundi_ledger::id::PublicKey;
@@ -74,6 +74,7 @@ pub(crate) async fn choose_password(
     let who = who.filter(|who| who.starts_with(of)).ok_or_else(gone)?;
     let (hash, key) = (app.desk.passwords.hash(password).await?, who.clone());
     let choose = move |register: &dyn Register| {
+        programs::end_all(register, &key)?;
         logins::choose_password(register, &key, secret, &hash, now())
     };
     if !app.registered(choose).await? {

@@ -28,6 +28,11 @@ impl Owners {
         Ok(known.clone())
     }
 
+    /// Whose a device is.
+    pub(super) fn of_device(&self, device: &PublicKey) -> Option<CustomerId> {
+        self.0.get(device).copied()
+    }
+
     /// Whose money, or debt, an account of the books holds.
     pub(super) fn of(&self, account: &Account) -> Option<CustomerId> {
         match account {
@@ -37,7 +42,7 @@ impl Owners {
             | Account::PendingIn(Party::Customer(customer)) => Some(*customer),
             Account::Reserve(author, _)
             | Account::Suspense(author)
-            | Account::PendingIn(Party::Author(author)) => self.0.get(&author.key).copied(),
+            | Account::PendingIn(Party::Author(author)) => self.of_device(&author.key),
             _ => None,
         }
     }

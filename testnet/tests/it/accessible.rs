@@ -65,6 +65,7 @@ fn axe_finds_nothing_at_the_desk() {
             ("journal".to_owned(), "Save these rows"),
             ("figures".to_owned(), "Ways of paying"),
             ("switches".to_owned(), "Shared bills"),
+            ("programs".to_owned(), "Webhooks"),
         ] {
             window.run(&format!("location.hash = '#/{place}'")).unwrap();
             window.sees(title).unwrap();

@@ -8,8 +8,10 @@ use crate::clock::now;
 use crate::problem::{Body, Problem, Said};
 use crate::register::Register;
 use crate::register::counter::{self, Request as Held};
+use crate::register::feed::Notice;
 use crate::service::cash::memo;
 use crate::service::command::{act, change, find};
+use crate::service::deeds::micros;
 use crate::service::money::{Transfer, key_used, transfer};
 use crate::service::{Service, parse, switches, transfers};
 use crate::wire::switches::Way;
@@ -94,12 +96,13 @@ async fn ask_now(
         expires: expires(made, body.expires_s),
         state: "open".to_owned(),
     };
-    let asked = request.clone();
+    let (asked, told) = (request.clone(), notice(app, &request, "created"));
     let kept = app.registered(move |register| {
-        counter::ask(register, &request)?;
+        counter::ask(register, &request, &told)?;
         Ok(counter::request(register, &id)?.unwrap_or(request))
     });
     let kept = kept.await?;
+    app.monitor.happened.notify_one();
     let what = |it: &Held| (it.payee, it.payer, it.amount, it.memo.clone());
     if what(&kept) != what(&asked) {
         return Err(key_used("has asked for something else"));
@@ -236,7 +239,7 @@ async fn accept(Call { app, by: me, at: id, .. }: Call, body: Accept) -> Result<
         // Whoever got no answer hears it, whatever was changed since at the bank.
         paid => paid?,
     };
-    app.registered(move |register| counter::answer(register, &request.id, "paid")).await?;
+    keep_answer(&app, &request, "paid").await?;
     Ok(paid)
 }
 
@@ -288,9 +291,25 @@ async fn answer(
     if state != Answered::Open && request.state != word {
         return Err(over(state));
     }
-    let id = request.id;
-    let answered = app.registered(move |register| counter::answer(register, &id, word));
-    answered.await?;
+    keep_answer(app, &request, word).await?;
     let state = word.to_owned();
     render(app, me, Held { state, ..request }).await
+}
+
+async fn keep_answer(app: &Service, request: &Held, word: &'static str) -> Result<(), Problem> {
+    let (id, told) = (request.id, notice(app, request, word));
+    app.registered(move |register| counter::answer(register, &id, word, &told)).await?;
+    app.monitor.happened.notify_one();
+    Ok(())
+}
+
+/// What both sides hear of it.
+fn notice(app: &Service, request: &Held, word: &str) -> Notice {
+    Notice {
+        kind: format!("request.{word}"),
+        id: CustomerId(request.id).to_string(),
+        accounts: vec![request.payer.to_string(), request.payee.to_string()],
+        made: micros(),
+        after: app.monitor.events(),
+    }
 }

@@ -277,6 +277,17 @@ fn two_gateways_one_order() {
     until("the other gateway takes no cash", || !is_taken());
     staff.post::<Value>("/v1/switches/on", &json!({ "way": "cash_in" })).unwrap();
     until("it takes cash again", is_taken);
+
+    // Both tell the same, whichever has numbered it.
+    let token = login["token"].as_str().unwrap();
+    let ask = |at: usize| {
+        post(at, "/v1/requests", token, &json!({ "from": held[1].account, "amount_minor": 1 }))
+    };
+    assert_eq!(ask(0)["id"], ask(1)["id"]);
+    let events =
+        |at: usize| gateways[at].client().get::<Value>("/v1/events").unwrap()["events"].clone();
+    until("both have the same events", || events(0) == events(1));
+    assert_eq!(events(1).to_string().matches("request.created").count(), 1);
 }
 
 /// Whoever looks whether a device is to get a grant, at whichever gateway, finds the books as they are.

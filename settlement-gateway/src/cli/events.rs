@@ -1,0 +1,132 @@
+//! `events`: what has happened, one JSON object a line.
+
+use anyhow::{Context, anyhow};
+use clap::Args;
+use hundi_gateway::wire::events::Events;
+use hundi_node::client::{Client, ClientError};
+use hundi_node::command_line::{Failure, Report, tell};
+use hundi_node::home::{Home, replace_private};
+use std::io::{ErrorKind, Write};
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+use std::thread::sleep;
+use std::time::Duration;
+
+/// Until it is asked again: when nothing has happened, and when something is away.
+const PAUSES: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(2));
+
+#[derive(Debug, Args)]
+pub(crate) struct EventsArgs {
+    /// Wait for more, also while the gateway restarts.
+    #[arg(long)]
+    follow: bool,
+    /// Begin behind this cursor, or `now`; else at the beginning.
+    #[arg(long, value_name = "CURSOR")]
+    after: Option<String>,
+    /// Keep the place in this file, and go on there if it exists.
+    #[arg(long, value_name = "FILE")]
+    cursor: Option<PathBuf>,
+    /// Give each part to this shell command. The place moves only when it exits with 0.
+    #[arg(long, value_name = "COMMAND")]
+    pipe: Option<String>,
+    /// With what each event did to the books.
+    #[arg(long)]
+    postings: bool,
+}
+
+impl EventsArgs {
+    fn begin(&self) -> Result<String, Failure> {
+        let given = self.after.clone().unwrap_or_else(|| "0".to_owned());
+        let Some(file) = &self.cursor else { return Ok(given) };
+        match std::fs::read_to_string(file) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(given),
+            kept => kept
+                .with_context(|| format!("cannot read {}", file.display()))
+                .map_err(Failure::usage),
+        }
+    }
+
+    fn path(&self, after: &str) -> Result<String, Failure> {
+        let after = after.trim_start_matches('\u{feff}').trim();
+        if after.is_empty() || !after.chars().all(|it| it.is_ascii_alphanumeric() || it == '-') {
+            return Err(Failure::usage(anyhow!(
+                "{after:?} is no cursor: give that of an event, 0 or now"
+            )));
+        }
+        Ok(format!("/v1/events?limit=1000&postings={}&after={after}", self.postings))
+    }
+}
+
+/// With `json`, the first part as one object.
+pub(super) fn execute(home: &Home, args: &EventsArgs, json: bool) -> Result<Report, Failure> {
+    let mut after = args.begin()?;
+    if json {
+        if args.follow || args.cursor.is_some() || args.pipe.is_some() {
+            return Err(Failure::usage(anyhow!(
+                "leave out --json: each line is one JSON object already"
+            )));
+        }
+        return Ok(Report::answered(
+            "",
+            &Client::find_started(home)?.get::<Events>(&args.path(&after)?)?,
+        ));
+    }
+    let (mut client, mut told) = (None, String::new());
+    loop {
+        let (part, path) =
+            (client.take().map_or_else(|| Client::find_started(home), Ok), args.path(&after)?);
+        let part = part.and_then(|found| client.insert(found).get::<Events>(&path));
+        let trouble = match part {
+            Ok(part) => match hand_on(&part, args.pipe.as_deref())? {
+                Some(trouble) => trouble,
+                None => {
+                    if let Some(file) = args.cursor.as_ref().filter(|_| part.next != after) {
+                        replace_private(file, part.next.as_bytes())?;
+                    }
+                    (after, told) = (part.next, String::new());
+                    match (part.more, args.follow) {
+                        (true, _) => {}
+                        (false, true) => sleep(PAUSES.0),
+                        (false, false) => return Ok(Report::answered("", &after)),
+                    }
+                    continue;
+                }
+            },
+            // Its token is another one after a restart.
+            Err(error @ ClientError::Refused { status: 400 | 402..500, .. }) => {
+                return Err(error.into());
+            }
+            Err(error) => error.into(),
+        };
+        if !args.follow {
+            return Err(trouble);
+        }
+        let text = format!("{:#}", trouble.error);
+        if text != told {
+            tell(format_args!("hundi-gateway: {text}. Trying again"));
+        }
+        (client, told) = (None, text);
+        sleep(PAUSES.1);
+    }
+}
+
+/// Writes a part out, or gives it to a command. Returns why that has not taken it.
+fn hand_on(part: &Events, pipe: Option<&str>) -> Result<Option<Failure>, Failure> {
+    let mut lines = Vec::new();
+    for event in &part.events {
+        serde_json::to_writer(&mut lines, event).map_err(Failure::lacks)?;
+        lines.push(b'\n');
+    }
+    let Some(pipe) = pipe.filter(|_| !lines.is_empty()) else {
+        let mut out = std::io::stdout().lock();
+        let written = out.write_all(&lines).and_then(|()| out.flush());
+        return written.map(|()| None).context("nobody reads the events").map_err(Failure::lacks);
+    };
+    let child = Command::new("sh").args(["-c", pipe]).stdin(Stdio::piped()).spawn();
+    let mut child = child.context("cannot start sh").map_err(Failure::lacks)?;
+    let is_written = child.stdin.take().is_some_and(|mut input| input.write_all(&lines).is_ok());
+    let status = child.wait().map_err(Failure::lacks)?;
+    let refused =
+        || Failure::refused(anyhow!("the command of --pipe has not taken the events ({status})"));
+    Ok((!is_written || !status.success()).then(refused))
+}

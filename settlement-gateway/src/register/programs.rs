@@ -1,0 +1,51 @@
+//! Keys and webhooks, of the bank and of its customers.
+
+use super::drawers::Drawer;
+use super::{Register, if_migrated};
+use crate::store::StoreError;
+use crate::wire::programs::{Key, Webhook};
+use hundi_journal::account::CustomerId;
+use serde::{Deserialize, Serialize};
+
+/// By their numbers, and about the customer who has made them.
+pub(crate) const KEYS: Drawer<HeldKey> = Drawer::of("program key");
+pub(crate) const WEBHOOKS: Drawer<HeldWebhook> = Drawer::of("webhook");
+
+/// A key, without its secret.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct HeldKey {
+    #[serde(flatten)]
+    pub(crate) key: Key,
+    /// What the register knows its customer's login by; nothing for the bank's own.
+    pub(crate) who: String,
+    /// Of its secret, and of the one before.
+    pub(crate) hash: String,
+    pub(crate) old_hash: String,
+}
+
+/// A webhook, with its secret.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct HeldWebhook {
+    #[serde(flatten)]
+    pub(crate) hook: Webhook,
+    /// As for a key.
+    pub(crate) who: String,
+    /// How often somebody has had it go on.
+    pub(crate) replays: u64,
+    /// Until then one gateway delivers, which has chosen this number.
+    pub(crate) lease: Option<(u64, String)>,
+}
+
+/// The number of the customer who logs in so.
+pub(crate) fn about(who: &str) -> Option<[u8; 16]> {
+    Some(who.strip_prefix("holder:")?.parse::<CustomerId>().ok()?.0)
+}
+
+/// Ends all that somebody's programs have: whoever knew the password may have made it.
+pub(crate) fn end_all(register: &dyn Register, who: &str) -> Result<(), StoreError> {
+    let Some(about) = about(who) else { return Ok(()) };
+    if_migrated(
+        register.change(&[KEYS.forgetting_about(&about), WEBHOOKS.forgetting_about(&about)]),
+    )
+    .map(drop)
+}

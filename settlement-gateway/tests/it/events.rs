@@ -1,0 +1,202 @@
+//! The feed of events: as pages, as a socket, and as lines.
+
+use crate::client::Api;
+use crate::command_line::{self, Process, command, connect, fails};
+use crate::counter::customer;
+use crate::gateway::{Running, init, open};
+use hundi_ledger::record::receipt::PayeeVerdict::{RefusedDeclined, RefusedRequest};
+use hundi_transports::conformance::PATIENCE;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use std::io::{BufRead, BufReader};
+use std::net::TcpStream;
+use std::process::{Command, Stdio};
+use tokio_tungstenite::tungstenite::client::IntoClientRequest;
+use tokio_tungstenite::tungstenite::{self, Message, WebSocket};
+
+/// All events behind a cursor, read in parts of that size.
+pub fn all(api: &Api, after: &str, limit: usize) -> Vec<Value> {
+    let (mut events, mut after) = (Vec::new(), after.to_owned());
+    loop {
+        let part = api.read(&format!("/v1/events?after={after}&limit={limit}"));
+        events.extend(part["events"].as_array().unwrap().clone());
+        text(&part["next"]).clone_into(&mut after);
+        if part["more"] == false {
+            assert!(events.is_sorted_by(|a, b| a["sequence"].as_u64() < b["sequence"].as_u64()));
+            return events;
+        }
+    }
+}
+
+pub fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_else(|| panic!("{value}"))
+}
+
+fn types(events: &[Value]) -> String {
+    events.iter().map(|it| text(&it["type"])).collect::<Vec<_>>().join(" ")
+}
+
+fn now(api: &Api) -> String {
+    text(&api.read("/v1/events?after=now")["next"]).to_owned()
+}
+
+/// As a browser opens it.
+fn follow(api: &Api, token: &str, query: &str) -> Option<WebSocket<TcpStream>> {
+    let host = api.base().strip_prefix("http://").unwrap();
+    let mut request =
+        format!("ws://{host}/v1/events/socket?{query}").into_client_request().unwrap();
+    request
+        .headers_mut()
+        .insert("sec-websocket-protocol", format!("hundi, {token}").parse().unwrap());
+    let stream = TcpStream::connect(host.replace("localhost", "127.0.0.1")).unwrap();
+    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    tungstenite::client(request, stream).ok().map(|(socket, _)| socket)
+}
+
+fn heard(socket: &mut WebSocket<TcpStream>, count: usize) -> Vec<Value> {
+    let messages = std::iter::repeat_with(|| socket.read().unwrap()).filter(|it| !it.is_ping());
+    messages.take(count).map(|it| serde_json::from_str(it.to_text().unwrap()).unwrap()).collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn everybody_reads_what_is_theirs_in_one_order_whatever_the_parts() {
+    let dir = tempfile::tempdir().unwrap();
+    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
+    let asked = gateway.with(move |bank| {
+        let [(asha, from), (shop, _), (other, _)] = [0, 1, 2].map(|it| customer(bank, &people, "Asha", &format!("98765 4321{it}"), 1_000));
+        let begun = now(&shop);
+        let ask = |key: &str| text(&shop.move_by(key, "/v1/requests", &json!({ "from": from, "amount_minor": 100 })).1["id"]).to_owned();
+        let [paid, declined] = ["a", "b"].map(ask);
+        // What is repeated is told once, also after it was read.
+        for _ in 0..2 {
+            asha.ok(&format!("/v1/requests/{paid}/accept"), &json!({}));
+            asha.ok(&format!("/v1/requests/{declined}/decline"), &json!({}));
+            shop.move_by("c", &format!("/v1/payments/{paid}/refunds"), &json!({}));
+            ask("a");
+            let told = "request.created request.created payment.settled request.paid request.declined refund.settled";
+            assert_eq!([&shop, &asha, bank].map(|it| types(&all(it, &begun, 100))), [told; 3]);
+        }
+        assert_eq!(types(&all(&other, "0", 100)), "account.opened cash.in");
+        assert!(all(&asha, "0", 100).iter().all(|it| it["accounts"] == json!([from])));
+        assert_eq!(types(asha.read(&format!("/v1/events?id={declined}"))["events"].as_array().unwrap()), "request.created request.declined");
+
+        // Phones: what is decided long after it came, and what moves no money.
+        let [(mut payer, of_payer), (payee, of_payee)] = [11, 12].map(|seed| open(bank, "Ravi", seed, 10_000, 5_000));
+        let begun = now(bank);
+        let [paid, late, early] = [100, 200, 300].map(|minor| payer.pay(&payee, minor));
+        for item in [paid.item, late.item.clone(), payee.receipt(&late, RefusedDeclined), payee.receipt(&early, RefusedRequest), early.item] {
+            bank.submit(&[item]);
+        }
+        bank.ok("/v1/freezes", &json!({ "author": payer.author.to_string(), "reason": "lost" }));
+        assert_eq!(types(&all(bank, &begun, 100)), "payment.settled payment.settled payment.returned payment.rejected device.frozen");
+        let whole = all(bank, "0", 1_000);
+        assert_eq!(all(bank, "0", 1), whole);
+        for (account, end) in [(of_payer, 3), (of_payee, 4)] {
+            let link = bank.ok("/v1/holders", &json!({ "account": account, "phone": format!("98765 4321{end}"), "tier": 1 }));
+            let secret = text(&link["url"]).split_once("#set=").unwrap().1;
+            let login = people.ok("/v1/passwords", &json!({ "secret": secret, "password": crate::counter::PASSWORD }));
+            let theirs = whole.iter().filter(|it| it["accounts"].as_array().unwrap().contains(&json!(account)));
+            let theirs: Vec<&Value> = theirs.map(|it| &it["cursor"]).collect();
+            for limit in [1, 2, 100] {
+                let own = all(&people.with_token(text(&login["token"])), "0", limit);
+                assert_eq!(own.iter().map(|it| &it["cursor"]).collect::<Vec<_>>(), theirs);
+            }
+        }
+
+        // Whoever adds up the postings has the trial balance.
+        let mut books: BTreeMap<String, i64> = BTreeMap::new();
+        for event in bank.read("/v1/events?postings=true")["events"].as_array().unwrap() {
+            for posting in event["postings"].as_array().into_iter().flatten() {
+                *books.entry(text(&posting["book"]).to_owned()).or_default() += posting["amount_minor"].as_i64().unwrap();
+            }
+        }
+        assert_eq!(json!(books), bank.read("/v1/books")["currencies"]["INR"]["accounts"]);
+        assert_eq!([asha.get("/v1/events?postings=true").0, asha.get("/v1/events?after=soon").0], [403, 400]);
+    });
+    asked.await;
+    gateway.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_socket_goes_on_where_it_was_cut_and_misses_nothing_in_a_flood() {
+    let dir = tempfile::tempdir().unwrap();
+    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
+    let asked = gateway.with(move |bank| {
+        let [(asha, _), (shop, to)] = [0, 1].map(|it| customer(bank, &people, "Asha", &format!("98765 4321{it}"), 1_000));
+        let key = |of: &Api| of.ok("/v1/keys", &json!({ "name": "till", "rights": ["read"] }));
+        let (key, of_bank) = (key(&shop), key(bank));
+        let token = text(&key["secret"]);
+        assert!(follow(&people, "nobody", "").is_none() && follow(bank, token, "").is_none());
+        let pay = |key: &str| asha.move_by(key, "/v1/payments", &json!({ "to": to, "amount_minor": 1 })).1["id"].clone();
+        let mut socket = follow(&people, token, "after=now").unwrap();
+        let (paid, first) = (pay("a"), heard(&mut socket, 2).remove(1));
+        assert_eq!((&first["id"], &first["accounts"]), (&paid, &json!([to])));
+        drop(socket);
+        let missed = pay("b");
+        let mut socket = follow(&people, token, &format!("after={}", text(&first["cursor"]))).unwrap();
+        let mut of_one = follow(&people, token, &format!("id={}", text(&missed))).unwrap();
+        assert!([&mut socket, &mut of_one].into_iter().all(|it| heard(it, 1)[0]["id"] == missed));
+
+        // More at once than waits for any follower.
+        let [(mut payer, _), (payee, _)] = [11, 12].map(|seed| open(bank, "Ravi", seed, 10_000, 5_000));
+        let begun = now(bank);
+        let mut everything = follow(bank, text(&of_bank["secret"]), "after=now").unwrap();
+        assert_eq!(heard(&mut everything, 1)[0]["type"], "socket.opened");
+        bank.submit(&(0..600).map(|_| payer.pay(&payee, 1).item).collect::<Vec<_>>());
+        assert_eq!(heard(&mut everything, 600), all(bank, &begun, 1_000)[..600]);
+
+        shop.ok(&format!("/v1/keys/{}/end", text(&key["id"])), &json!({}));
+        pay("c");
+        assert!(matches!(socket.read().unwrap(), Message::Close(Some(why)) if why.reason == "log in again"));
+    });
+    asked.await;
+    gateway.stop().await;
+}
+
+#[test]
+fn lines_outlive_a_killed_gateway_a_command_that_fails_and_a_restore() {
+    let scratch = tempfile::tempdir().unwrap();
+    let [dir, copy, cursor] = ["bank", "copy", "cursor"].map(|name| scratch.path().join(name));
+    let copy_all = |from, to| {
+        assert!(Command::new("cp").arg("-a").args([from, to]).status().unwrap().success())
+    };
+    let open = || {
+        connect(&dir).ok("/v1/accounts", &json!({ "name": "Asha", "currency": "INR" }))["account"]
+            .clone()
+    };
+    command_line::init(&dir);
+    let gateway = Process::start(&dir);
+    let first = open();
+    let key = command_line::json(&dir, &["api-key", "add", "Main system", "--may", "read"]);
+    let events = ["events", "--cursor", cursor.to_str().unwrap()];
+    fails(
+        &dir,
+        &[&events[..], &["--pipe", "cat > /dev/null; exit 1"]].concat(),
+        1,
+        "has not taken",
+    );
+    let mut follower = command(&dir, &[&events[..], &["--follow", "--pipe", "cat"]].concat());
+    let mut follower =
+        Process(follower.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap());
+    let lines = BufReader::new(follower.0.stdout.take().unwrap()).lines();
+    let mut lines = lines.map(|line| serde_json::from_str::<Value>(&line.unwrap()).unwrap());
+    assert_eq!(lines.next().unwrap()["id"], first);
+    drop(gateway);
+    copy_all(dir.join("journal"), copy.clone());
+    let gateway = Process::start(&dir);
+    let (second, lost) = (open(), lines.next().unwrap());
+    assert_eq!(lost["id"], second);
+    assert_eq!(all(&connect(&dir).with_token(text(&key["secret"])), "0", 100).len(), 2);
+    drop((follower, gateway));
+
+    // The register has numbered more than these books have.
+    std::fs::remove_dir_all(dir.join("journal")).unwrap();
+    copy_all(copy, dir.join("journal"));
+    let _gateway = Process::start(&dir);
+    let api = connect(&dir);
+    assert_eq!(types(&all(&api, "0", 100)), "account.opened");
+    // As if that had been decided a second later: whether it was depends on the machine.
+    let (sequence, at) = text(&lost["cursor"]).split_once('-').unwrap();
+    let told = all(&api, &format!("{sequence}-{}", at.parse::<u64>().unwrap() + 1), 100);
+    assert_eq!(types(&told), "books.restored");
+}
