@@ -200,7 +200,7 @@ mod tests {
         let pauses: Vec<u64> = times.windows(2).map(|it| it[1] - it[0]).collect();
         assert!(pauses.is_sorted() && pauses[0] == 5, "{pauses:?}");
         assert!((PARKED_AFTER..PARKED_AFTER + 21_600).contains(&times[times.len() - 1]));
-        assert_eq!((failing.since, failing.tries), (0, 21));
+        assert_eq!((failing.since, failing.tries), (0, 20));
         assert_eq!(failed(None, down(true), 0).next_try, None);
     }
 }

@@ -444,6 +444,7 @@ pub(crate) fn change(
 /// the same id, and inherits nothing.
 pub(crate) fn forget(register: &dyn Register, id: &[u8; 16]) -> Result<(), StoreError> {
     let all = [FORGET, LET_GO, ADMIT, rules::FORGET, guardians::FORGET, guardians::FORGET_PAYMENTS];
+    super::programs::end_all(register, &format!("holder:{}", CustomerId(*id)))?;
     // The first account has the same number, and what is kept about that stays.
     if_migrated(register.change(&[PLACES.forgetting_about(id)]))?;
     register.change(&all.map(|statement| (statement, vec![(*id).into()]))).map(drop)

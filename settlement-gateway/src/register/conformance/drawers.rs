@@ -61,6 +61,8 @@ pub(super) fn keeps(open: &(dyn Fn() -> Box<dyn Register> + Sync), other: &dyn R
 
     must(OLD.forget(register, b"b"));
     must(holders::forget(register, &ASHA));
+    assert_eq!(must(OLD.about(register, &ASHA)).len(), 1, "the account outlives its login");
+    must(crate::register::drawers::erase(register, &ASHA));
     assert_eq!([b"a", b"b"].map(|id| must(OLD.get(register, id))), [None, None]);
     assert_eq!(must(OTHER.get(register, b"a")), Some(by("nobody")));
 }
