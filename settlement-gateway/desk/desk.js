@@ -38,12 +38,12 @@ const SCREENS = {
   do: [Form, Form], reviews: [Reviews, Review], books: [Books, Books], invitations: [Invitations], applications: [Applications], limits: [Limits], staff: [Staff], me: [Me],
   tills: [Tills, Till], journal: [Journal], calls: [Calls], figures: [Figures], switches: [Switches], programs: [Programs],
 };
-const MENU = ["today", "customers", "tills", "calls", "applications", "invitations", "limits", "reviews", "deeds", "journal", "books", "figures", "switches", "programs"];
+const MENU = ["today", "customers", "tills", "calls", "applications", "invitations", "limits", "reviews", "deeds", "journal", "books", "figures", "switches"];
 /** What `hundi history` and the phones show of a payment. */
 const PAYMENT = /^(?:\s*[0-9a-f]){64}$/i;
 
 function Menu({ me, here, tasks, isOpen, close }) {
-  const names = ["admin", "auditor"].includes(me.role) ? [...MENU, "staff"] : MENU;
+  const names = [...MENU, ...({ reviewer: ["programs"], admin: ["programs", "staff"], auditor: ["programs", "staff"] }[me.role] ?? [])];
   const waiting = (name) => tasks.filter((it) => it.screen === name).reduce((sum, it) => sum + (it.count ?? 0), 0);
   return html`<nav id="menu" class=${isOpen ? "menu open" : "menu"} aria-label=${say("menu")} onClick=${close}>
     ${names.map((name) => html`<a href=${to([name])} aria-current=${here === name ? "page" : undefined}>${say(`screen-${name}`)}

@@ -14,7 +14,7 @@ import { has, say, sayMany } from "/desk/words.js";
 /** A key by its name, a webhook by its address, while it is there. */
 function Program({ of, id }) {
   const found = useData(at([of])).data?.[of].find((it) => it.id === id);
-  return found?.name ?? found?.url ?? short(id);
+  return html`${found?.name ?? found?.url} <span class="soft">${short(id)}</span> ${found?.account && html`<${Customer} account=${found.account} />`}`;
 }
 
 function shown(name, value, { currency, owner }) {
@@ -36,6 +36,9 @@ function shown(name, value, { currency, owner }) {
   if (has(`${name}-${value}`)) return say(`${name}-${value}`);
   return typeof value === "string" ? value : html`<${Exact} text=${JSON.stringify(value)} />`;
 }
+
+/** What the key or webhook was called that a deed is about: it may be gone. */
+export const programOf = ({ path, answer }) => (/^\/v1\/(keys|webhooks)/.test(path) ? (answer?.name ?? answer?.url) : undefined);
 
 /** What a deed is called; those of programs have no name here. */
 export const deedName = (kind, path) => say(has(`deed-${kind}`) ? `deed-${kind}` : "deed-other", { path });

@@ -58,6 +58,8 @@ function Seen({ deed }) {
 
 /** The customer waits at the desk of whoever asked. */
 export function Answer({ deed }) {
+  // The address of a webhook is no link to hand over.
+  if (deed.path.startsWith("/v1/webhooks")) return deed.unseen && html`<${Seen} deed=${{ id: deed.id }} />`;
   if (deed.answer?.url && deed.by !== whoIsHere().login && !deed.path.startsWith("/v1/staff")) {
     return html`<p>${say("paper-theirs", { name: deed.by_name })}</p><details><summary>${say("paper-here")}</summary><${Handover} deed=${deed} /></details>`;
   }

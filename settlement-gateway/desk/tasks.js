@@ -2,6 +2,7 @@
 
 import { at, to } from "/desk/address.js";
 import { useData } from "/desk/data.js";
+import { savesAll } from "/desk/role.js";
 import { dateOf, now, today } from "/desk/when.js";
 
 const [EVERY_MS, TILLS_MS] = [10_000, 600_000];
@@ -41,6 +42,7 @@ export function useTasks(me) {
   const unseen = useData(at(["deeds"], { unseen: true }), EVERY_MS).data?.deeds;
   const calls = useData(at(["calls"]), EVERY_MS).data?.calls;
   const tills = useData(at(["tills"], { by: me.login }), TILLS_MS).data?.tills;
+  const hooks = useData(savesAll() ? at(["webhooks"]) : null, TILLS_MS).data?.webhooks ?? [];
   const status = useData(at(["status"]), EVERY_MS);
   if (status.data) behind = status.at / 1000 - status.data.bank_time;
   const tasks = [
@@ -54,6 +56,7 @@ export function useTasks(me) {
     { name: "unclear", screen: "deeds", href: to(["deeds"], { state: "unclear" }), count: unclear.data?.deeds.length },
     { name: "limits", screen: "limits", href: to(["limits"]), count: limits.data?.limits.filter(asks).length },
     { name: "reviews", screen: "reviews", href: to(["reviews"]), count: reviews.data?.cases.filter(isDue).length },
+    { name: "parked", screen: "programs", href: to(["programs"]), count: hooks.filter((it) => !it.account && it.failing && !it.failing.next_try).length },
     { name: "closed", screen: "customers", href: to(["customers", closed?.[0]?.account ?? ""]), count: closed?.length },
   ];
   return me.role === "auditor" ? [] : tasks;

@@ -6,7 +6,7 @@ import { ask } from "/desk/api.js";
 import { forget, useData, useDraft } from "/desk/data.js";
 import { doubt, sumsOf } from "/desk/doubts.js";
 import { Evidence } from "/desk/evidence.js";
-import { Parts, deedName } from "/desk/facts.js";
+import { Parts, deedName, programOf } from "/desk/facts.js";
 import { Doubts } from "/desk/holders.js";
 import { understand } from "/desk/kinds.js";
 import { useOwner } from "/desk/owner.js";
@@ -50,6 +50,7 @@ function Whole({ deed, me, changed }) {
   return html`<div class="beside"><div>
       <${Parts} kind=${kind} parts=${{ account: owner?.account, ...parts }} owner=${owner} usual=${deed.currency} />
       ${kind === "tills-close" && deed.answer && html`<p><${Difference} till=${deed.answer} /></p>`}
+      ${(parts.program ?? parts.webhook) && programOf(deed) && html`<p><b>${programOf(deed)}</b></p>`}
       ${doubted && html`<p class="note doubt">${doubted.text}</p>`}
       ${deed.state === "waits" && twin && html`<${Twin} deed=${twin} />`}
       ${deed.state === "waits" && html`<${Doubts} kind=${kind} parts=${parts} owner=${owner} />`}

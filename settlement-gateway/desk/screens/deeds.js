@@ -3,7 +3,7 @@
 import { html } from "/page/vendor/preact.js";
 import { at, to } from "/desk/address.js";
 import { useData } from "/desk/data.js";
-import { deedName } from "/desk/facts.js";
+import { deedName, programOf } from "/desk/facts.js";
 import { isSum } from "/desk/fields.js";
 import { Choose, Day, Filter } from "/desk/filter.js";
 import { HolderName } from "/desk/holders.js";
@@ -28,7 +28,7 @@ function Short({ deed, about }) {
   const { kind, parts } = understand(deed);
   const currency = deed.currency ?? parts.currency;
   const minor = parts[SUMS.find((name) => parts[name] > 0) ?? Object.keys(parts).find(isSum)];
-  const whose = about && (deed.account ?? parts.holder) === about ? "" : (deed.name ?? parts.name ?? parts.login ?? parts.date ?? (parts.way && `${say(`way-${parts.way}`)}: ${say(`group-${parts.group ?? "everybody"}`)}`) ?? (parts.holder && html`<${HolderName} holder=${parts.holder} />`));
+  const whose = about && (deed.account ?? parts.holder) === about ? "" : (deed.name ?? parts.name ?? programOf(deed) ?? parts.login ?? parts.date ?? (parts.way && `${say(`way-${parts.way}`)}: ${say(`group-${parts.group ?? "everybody"}`)}`) ?? (parts.holder && html`<${HolderName} holder=${parts.holder} />`));
   return html`<b>${deedName(kind, deed.path)}</b> ${minor !== undefined && currency && html`<span class="sum">${money(minor, currency)}</span> `}${whose}`;
 }
 

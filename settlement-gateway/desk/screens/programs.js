@@ -4,7 +4,7 @@ import { html } from "/page/vendor/preact.js";
 import { at } from "/desk/address.js";
 import { useData } from "/desk/data.js";
 import { Customer } from "/desk/owner.js";
-import { Moment, Offer, Title, given } from "/desk/parts.js";
+import { Moment, Offer, Title, given, short } from "/desk/parts.js";
 import { Table } from "/desk/table.js";
 import { longDay, now } from "/desk/when.js";
 import { say } from "/desk/words.js";
@@ -26,10 +26,10 @@ export function Programs() {
     { name: say("can-do"), kind: "wide", show: (it) => html`<p class="buttons">${it.failing && html`<${Offer} kind="webhooks-replay" webhook=${it.id} />`}<${Offer} kind="webhooks-remove" webhook=${it.id} /></p>` },
   ];
   const ofKeys = [
-    { name: say("field-name"), kind: "main", show: (it) => html`<b>${it.name}</b>` }, whose(),
+    { name: say("field-name"), kind: "main", show: (it) => html`<b>${it.name}</b> <span class="soft">${short(it.id)}</span>` }, whose(),
     { name: say("key-may"), kind: "named", show: (it) => it.rights.map((right) => say(`right-${right}`)).join(", ") },
     { name: say("key-used"), kind: "named", show: (it) => (it.used ? html`<${Moment} at=${it.used} />` : say("key-unused")) },
-    { name: say("key-ends"), kind: "named", show: (it) => html`<span class=${it.ends <= now() ? "wrong" : ""}>${longDay(it.ends)}</span>` },
+    { name: say("key-ends"), kind: "named", show: (it) => (it.ends <= now() ? html`<span class="wrong">${say("key-ended")}</span>` : longDay(it.ends)) },
     { name: say("can-do"), kind: "wide", show: (it) => html`<${Offer} kind="keys-end" program=${it.id} />` },
   ];
   const table = (name, asked, columns) => html`<section><h2>${say(`programs-${name}`)}</h2>

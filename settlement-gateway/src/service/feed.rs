@@ -141,6 +141,14 @@ pub(crate) async fn head(app: &Service) -> Result<Cursor, Problem> {
     Ok(number::all(app).await?.0)
 }
 
+/// A place that somebody has typed, if these books have it.
+pub(super) async fn place(app: &Service, after: After) -> Result<Cursor, Problem> {
+    let head = head(app).await?;
+    let found = app.stored(move |journal| after.find(journal, head)).await?.ok();
+    let detail = "these books have no such cursor: give that of an event, 0 or now";
+    found.ok_or_else(|| Problem::input(detail).because("cursor"))
+}
+
 /// At most `limit` events behind a place.
 pub(crate) async fn read(
     app: &Service,

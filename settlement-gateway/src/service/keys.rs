@@ -74,21 +74,21 @@ pub(crate) fn bank_needs((is_change, path): Route) -> Needs {
         (true, "operations", _) => Some(&[PayOut]),
         // It may go either way, by any sum.
         (true, _, "/v1/accounts/{id}/correct") => Some(&[Refund, TakePayments, PayOut]),
-        (true, "accounts" | "calls" | "days" | "devices" | "freezes" | "switches", _) => {
+        (true, "accounts" | "calls" | "days" | "devices" | "freezes" | "switches", _)
+            if path != "/v1/accounts/{id}/details" =>
+        {
             Some(&[Manage])
         }
-        // Whoever hands out logins, limits and invitations has their money.
+        // Whoever hands out logins, phone numbers, limits and invitations has their money.
         (true, ..) => Some(&[Manage, TakePayments, PayOut]),
     }
 }
 
 /// Fails if a key does not have what it needs.
 pub(crate) fn check(key: &Key, needs: Needs) -> Result<(), Problem> {
-    let detail = match needs.map(|all| all.iter().find(|it| !key.rights.contains(it))) {
-        Some(None) => return Ok(()),
-        Some(Some(right)) => {
-            format!("this key lacks the right {}: make one that has it", serde_json::json!(right))
-        }
+    let detail = match needs {
+        Some(all) if all.iter().all(|it| key.rights.contains(it)) => return Ok(()),
+        Some(all) => format!("this needs a key with the rights {}", serde_json::json!(all)),
         None => "no key may do this: a person does, with a login".to_owned(),
     };
     Err(Problem::forbidden(detail).because("no-right"))
@@ -170,6 +170,9 @@ async fn add<By: Caller>(Call { app, by, .. }: Call<By>, mut body: AddKey) -> Re
     body.rights.dedup();
     if body.rights.is_empty() {
         return Err(Problem::input("give the key a right, as read"));
+    }
+    if body.expires_s == Some(0) {
+        return Err(Problem::input("this key would end at once: give it some time"));
     }
     let (who, id, made) = (who(&by), CustomerId(random()?), now());
     if !who.is_empty() && all(&app, who.clone()).await?.keys.len() >= KEYS_MAX {

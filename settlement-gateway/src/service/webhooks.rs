@@ -1,7 +1,6 @@
 //! Webhooks, of the bank and of its customers: making them, showing how they are, and having them go on. [`crate::webhooks`] delivers.
 
 use super::command::{Call, Caller, Command, act, change, read};
-use super::feed::cursor::After;
 use super::keys::{check_maker, who};
 use super::{Service, accounts, feed, parse, random};
 use crate::clock::now;
@@ -105,9 +104,9 @@ async fn replay<By: Caller>(
     Call { app, by, at, .. }: Call<By>,
     body: Replay,
 ) -> Result<Webhook, Problem> {
-    let after = match body.after.as_deref().map(str::parse).transpose()? {
-        Some(After::Now) => Some(feed::head(&app).await?.to_string()),
-        _ => body.after.map(|it| pasted(&it).to_owned()),
+    let after = match body.after {
+        Some(text) => Some(feed::place(&app, text.parse()?).await?.to_string()),
+        None => None,
     };
     loop {
         let (id, held) = named(&app, &who(&by), &at).await?;

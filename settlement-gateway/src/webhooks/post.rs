@@ -145,7 +145,10 @@ fn one(agent: &Agent, hook: &Webhook, event: &Event) -> Result<(), Refused> {
         refused(match error {
             Error::HostNotFound => "its name leads to no address that may be reached",
             Error::Timeout(_) => "it did not answer within 10 seconds",
-            _ => "it could not be reached, or its certificate is not good",
+            _ if hook.url.starts_with("https") => {
+                "it could not be reached, or its certificate is not good"
+            }
+            _ => "it could not be reached",
         })
     })?;
     let _read = answer.body_mut().with_config().limit(ANSWER_BYTES_MAX).read_to_vec();

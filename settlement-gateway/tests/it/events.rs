@@ -76,6 +76,8 @@ async fn everybody_reads_what_is_theirs_in_one_order_whatever_the_parts() {
             let told = "request.created request.created payment.settled request.paid request.declined refund.settled";
             assert_eq!([&shop, &asha, bank].map(|it| types(&all(it, &begun, 100))), [told; 3]);
         }
+        let state = |who: &Api| who.get(&format!("/v1/requests/{declined}")).1["state"].clone();
+        assert_eq!(json!([&asha, &shop, &other].map(state)), json!(["declined", "declined", null]));
         assert_eq!(types(&all(&other, "0", 100)), "account.opened cash.in");
         assert!(all(&asha, "0", 100).iter().all(|it| it["accounts"] == json!([from])));
         assert_eq!(types(asha.read(&format!("/v1/events?id={declined}"))["events"].as_array().unwrap()), "request.created request.declined");

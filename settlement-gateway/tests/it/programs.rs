@@ -64,7 +64,9 @@ async fn a_key_does_what_its_rights_say_for_its_owner_alone_until_it_ends() {
         assert_eq!([&key, &second].map(|it| it.get("/v1/me").0), [200, 200]);
         let third = shop.with_token(text(&rotate(0)["secret"]));
         assert_eq!([&key, &second, &third].map(|it| it.get("/v1/me").0), [401, 401, 200]);
-        let over = shop.ok("/v1/keys", &json!({ "name": "over", "rights": ["read"], "expires_s": 0 }));
+        let over = shop.ok("/v1/keys", &json!({ "name": "over", "rights": ["read"], "expires_s": 1 }));
+        let ends = std::time::UNIX_EPOCH + std::time::Duration::from_secs(over["ends"].as_u64().unwrap() + 1);
+        std::thread::sleep(ends.duration_since(std::time::SystemTime::now()).unwrap_or_default());
         assert_eq!(shop.with_token(text(&over["secret"])).get("/v1/me").0, 401);
         // Whoever had stolen the password keeps nothing.
         let link = bank.ok(&format!("/v1/holders/{to}/link"), &json!({}));
@@ -77,7 +79,7 @@ async fn a_key_does_what_its_rights_say_for_its_owner_alone_until_it_ends() {
         let out = json!({ "kind": "withdraw", "account": from, "amount_minor": 1 });
         let refused = [main.post("/v1/operations", &out), main.post("/v1/staff", &json!({})), main.post("/v1/deeds", &json!({})), main.get("/v1/backup")];
         assert_eq!((refused.map(|it| it.0), balance(&main, &from)), ([403; 4], 907));
-        for path in [format!("/v1/holders/{from}/link"), format!("/v1/accounts/{from}/correct")] {
+        for path in [format!("/v1/holders/{from}/link"), format!("/v1/accounts/{from}/details"), format!("/v1/accounts/{from}/correct")] {
             assert_eq!(main.post(&path, &json!({})).1["code"], "no-right");
         }
         let deeds = bank.read("/v1/deeds");
@@ -197,6 +199,7 @@ async fn a_receiver_that_was_down_misses_nothing_and_can_tell_what_is_forged_or_
         late.insert("webhook-timestamp", 1.into());
         let other = Webhook::new(text(&silent["secret"])).unwrap();
         assert!([signer.verify(&got[0].1, &headers), other.verify(&body, &headers), signer.verify(&body, &late)].iter().all(Result::is_err));
+        assert_eq!(replay(&shop, json!({ "after": "990000000" })), 400);
         replay(&shop, json!({ "after": hook["after"] }));
         let [again, _, _] = [next(), next(), next()];
         assert_eq!(again.0["webhook-id"], headers["webhook-id"]);

@@ -15,14 +15,16 @@ fn add(window: &Window<'_>, link: &Value, choose: &str, keys: impl FnOnce(&Windo
     keys(window);
     window.sees("What do you call this device?").unwrap();
     // While the list of passkeys is on its way, the button does nothing.
-    let is_ready =
-        "return document.querySelector('main form [aria-disabled]').ariaDisabled === 'false'";
+    let form = "main form:not(:has([type=password]))";
+    let is_ready = &format!(
+        "return document.querySelector('{form} [aria-disabled]').ariaDisabled === 'false'"
+    );
     window.until(|| Ok(window.run(is_ready)? == true), "a button that can be pressed").unwrap();
-    window.write("main form input", "My phone").unwrap();
+    window.write(&format!("{form} input"), "My phone").unwrap();
     window.press("Add a passkey").unwrap();
     window.sees("My phone").unwrap();
     // It makes no second one.
-    window.write("main form input", "Again").unwrap();
+    window.write(&format!("{form} input"), "Again").unwrap();
     window.press("Add a passkey").unwrap();
     window.sees("This device has a passkey already").unwrap();
 }

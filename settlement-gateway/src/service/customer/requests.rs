@@ -10,7 +10,7 @@ use crate::register::Register;
 use crate::register::counter::{self, Request as Held};
 use crate::register::feed::Notice;
 use crate::service::cash::memo;
-use crate::service::command::{act, change, find};
+use crate::service::command::{act, change, find, read};
 use crate::service::deeds::micros;
 use crate::service::money::{Transfer, key_used, transfer};
 use crate::service::{Service, parse, switches, transfers};
@@ -27,6 +27,7 @@ use std::cmp::Reverse;
 pub(super) fn commands() -> Vec<Command> {
     vec![
         find("/v1/requests", "Who asks whom for money.", list),
+        read("/v1/requests/{id}", "One of those.", show),
         change(Anybody, "/v1/requests", "Ask somebody for money.", ask).keyed(Kind::Request),
         change(Anybody, "/v1/requests/{id}/accept", "Pay what was asked for.", accept)
             .or_nothing(told::<Said<Accept>, Body<Payment>>)
@@ -146,6 +147,12 @@ async fn list(Call { app, by: me, .. }: Call, window: Window) -> Result<Requests
         });
     }
     Ok(Requests { requests, next })
+}
+
+async fn show(Call { app, by: me, at: id, .. }: Call) -> Result<Request, Problem> {
+    let side = |it: &Held| if is_own(&me, &it.payer.to_string()) { it.payer } else { it.payee };
+    let (request, _) = own(&app, &me, &id, side).await?;
+    render(&app, &me, request).await
 }
 
 /// What an account is asked for and can still pay, the newest first.
