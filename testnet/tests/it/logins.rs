@@ -66,6 +66,8 @@ fn a_customer_and_a_clerk_log_in_by_a_finger() {
         meera.sees("Meera Iyer").unwrap();
         meera.run("location.hash = '#/me'").unwrap();
     });
+    // The page is scrolled to its passkeys, and the button lies under the bar at its top.
+    meera.run("scrollTo(0, 0)").unwrap();
     meera.press("Log out").unwrap();
     meera.press("Log in with a passkey").unwrap();
     meera.sees("Meera Iyer").unwrap();
