@@ -5,6 +5,7 @@ use super::{Register, if_migrated};
 use crate::store::StoreError;
 use crate::wire::programs::{Key, Webhook};
 use hundi_journal::account::CustomerId;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 /// By their numbers, and about the customer who has made them.
@@ -39,6 +40,19 @@ pub(crate) struct HeldWebhook {
 /// The number of the customer who logs in so.
 pub(crate) fn about(who: &str) -> Option<[u8; 16]> {
     Some(who.strip_prefix("holder:")?.parse::<CustomerId>().ok()?.0)
+}
+
+/// A customer's keys or webhooks; for the bank, which is nobody, everybody's.
+pub(crate) fn of<T: Serialize + DeserializeOwned + PartialEq>(
+    register: &dyn Register,
+    drawer: &Drawer<T>,
+    who: &str,
+) -> Result<Vec<T>, StoreError> {
+    match about(who) {
+        Some(about) => drawer.about(register, &about),
+        None if who.is_empty() => drawer.all(register),
+        None => Ok(Vec::new()),
+    }
 }
 
 /// Ends all that somebody's programs have: whoever knew the password may have made it.

@@ -6,7 +6,7 @@ use super::{Service, accounts, parse, random, secret};
 use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::Register;
-use crate::register::programs::{HeldKey, KEYS, about};
+use crate::register::programs::{self, HeldKey, KEYS, about};
 use crate::store::StoreError;
 use crate::wire::programs::Right::{Manage, PayOut, Read, Refund, TakePayments};
 use crate::wire::programs::{AddKey, Key, Keys, Right, RotateKey};
@@ -145,11 +145,7 @@ pub(super) fn check_maker(by: &impl Caller, command: &str) -> Result<(), Problem
 
 /// A customer's; for the bank, everybody's.
 async fn all(app: &Service, who: String) -> Result<Keys, Problem> {
-    let held = app.registered(move |register| match about(&who) {
-        Some(about) => KEYS.about(register, &about),
-        None if who.is_empty() => KEYS.all(register),
-        None => Ok(Vec::new()),
-    });
+    let held = app.registered(move |register| programs::of(register, &KEYS, &who));
     let mut keys: Vec<Key> = held.await?.into_iter().map(|it| it.key).collect();
     keys.sort_by_key(|it| it.made);
     Ok(Keys { keys })

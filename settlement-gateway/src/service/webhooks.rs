@@ -5,7 +5,7 @@ use super::keys::{check_maker, who};
 use super::{Service, accounts, feed, parse, random};
 use crate::clock::now;
 use crate::problem::Problem;
-use crate::register::programs::{HeldWebhook, WEBHOOKS, about};
+use crate::register::programs::{self, HeldWebhook, WEBHOOKS, about};
 use crate::webhooks::post;
 use crate::wire::programs::{AddWebhook, Replay, Webhook, Webhooks};
 use data_encoding::BASE64;
@@ -36,11 +36,7 @@ fn shown(held: HeldWebhook) -> Webhook {
 
 /// A customer's; for the bank, everybody's.
 async fn all(app: &Service, who: String) -> Result<Webhooks, Problem> {
-    let held = app.registered(move |register| match about(&who) {
-        Some(about) => WEBHOOKS.about(register, &about),
-        None if who.is_empty() => WEBHOOKS.all(register),
-        None => Ok(Vec::new()),
-    });
+    let held = app.registered(move |register| programs::of(register, &WEBHOOKS, &who));
     let mut webhooks: Vec<Webhook> = held.await?.into_iter().map(shown).collect();
     webhooks.sort_by_key(|it| it.made);
     Ok(Webhooks { webhooks })

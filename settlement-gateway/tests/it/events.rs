@@ -113,7 +113,15 @@ async fn everybody_reads_what_is_theirs_in_one_order_whatever_the_parts() {
             }
         }
         assert_eq!(json!(books), bank.read("/v1/books")["currencies"]["INR"]["accounts"]);
-        assert_eq!([asha.get("/v1/events?postings=true").0, asha.get("/v1/events?after=soon").0], [403, 400]);
+        assert_eq!(asha.get("/v1/events?postings=true").0, 403);
+        for wrong in ["after=soon", "after=", "after=1000000-", "after=-1", "after=18446744073709551615", "limit=0", "limit=1001"] {
+            assert_eq!(asha.get(&format!("/v1/events?{wrong}")).0, 400, "{wrong}");
+        }
+        // A cursor that was cut, and one beyond all events, are of other books: nothing is left out.
+        for other in [&begun[..begun.len() - 3], "9223372036854775807"] {
+            let told = all(bank, other, 1_000);
+            assert_eq!((types(&told[..1]), &told[1..=whole.len()]), ("books.restored".to_owned(), &whole[..]));
+        }
     });
     asked.await;
     gateway.stop().await;
