@@ -255,8 +255,11 @@ impl Window<'_> {
     /// # Errors
     /// See [`Window::run`].
     pub fn text(&self) -> Result<String> {
-        let text = self.run("return document.body.innerText")?;
-        Ok(text.as_str().unwrap_or_default().to_owned())
+        // A page that loads itself anew has no body for a moment, or leaves before it has answered.
+        match self.run("return document.body?.innerText") {
+            Err(error) if is_left(&error) => Ok(String::new()),
+            text => Ok(text?.as_str().unwrap_or_default().to_owned()),
+        }
     }
 
     /// Waits until a person reads that.
@@ -396,6 +399,12 @@ fn is_gone(error: &anyhow::Error) -> bool {
     ["stale element", "element not interactable", "click intercepted"]
         .iter()
         .any(|it| said.contains(it))
+}
+
+/// Whether another page came while this one was asked.
+fn is_left(error: &anyhow::Error) -> bool {
+    let said = error.to_string();
+    ["navigat", "unloaded", "execution context"].iter().any(|it| said.contains(it))
 }
 
 /// A text as XPath has it.
