@@ -32,6 +32,11 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations: {summary: "{{ $labels.instance }}: the disk with the store {{ $labels.store }} is nearly full"}
+      - alert: HundiWebhookParked
+        expr: hundi_gateway_webhooks_parked > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations: {summary: "{{ $labels.instance }}: a program of the bank gets no events any more"}
       - alert: HundiMachineBusy
         expr: sum by (instance) (rate(hundi_gateway_processor_seconds_total{mode="busy"}[5m])) / sum by (instance) (rate(hundi_gateway_processor_seconds_total[5m])) > 0.9
         for: 15m

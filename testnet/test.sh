@@ -28,6 +28,7 @@ BARE_TARGET=x86_64-unknown-none
 PAGE_TARGET=wasm32-unknown-unknown
 AXE_VERSION=4.14.1
 SCHEMATHESIS_VERSION=4.32.5
+BROKER_CLIENTS=(pika==1.5.2 nats-py==2.17.0)
 # What all tests together may take, several times what they need.
 TESTS_MINUTES=55
 # Simulated mornings that --strict draws.
@@ -158,17 +159,37 @@ axe_part() {
     )
 }
 
-# schemathesis, which asks an API for whatever its description allows and forbids.
-schemathesis_part() {
-    [ -d "$schemathesis" ] && return 0
-    rm -rf "$schemathesis.part"
-    python3 -m pip install -q --disable-pip-version-check --root-user-action=ignore \
-        --target "$schemathesis.part" "schemathesis==$SCHEMATHESIS_VERSION" &&
-        mv "$schemathesis.part" "$schemathesis"
+# pip_part FOLDER PACKAGE...: packages for Python, in a folder of their own.
+pip_part() {
+    local into=$1
+    shift
+    [ -d "$into" ] && return 0
+    rm -rf "$into.part"
+    python3 -m pip install -q --disable-pip-version-check --root-user-action=ignore --target "$into.part" "$@" &&
+        mv "$into.part" "$into"
+}
+
+# Whether there are the brokers of settlement-gateway/tests/it/brokers.rs.
+has_brokers() {
+    [ -x /usr/sbin/nats-server ] && [ -x /usr/lib/rabbitmq/bin/rabbitmq-server ]
+}
+
+# Those, and their clients. The tests start servers of their own: the packages are to start none, now or with the machine.
+broker_parts() {
+    if ! has_brokers && [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
+        local service
+        apt-get update -q && SYSTEMD_OFFLINE=1 apt_install nats-server rabbitmq-server || return 1
+        for service in nats-server rabbitmq-server epmd.socket epmd; do
+            systemctl disable "$service" >/dev/null 2>&1 || true
+        done
+    fi
+    pip_part "$target/tools/broker-clients" "${BROKER_CLIENTS[@]}"
 }
 
 install_parts() {
-    system_parts && rust_parts && deny_part && axe_part && schemathesis_part
+    system_parts && broker_parts && rust_parts && deny_part && axe_part || return 1
+    # It asks an API for whatever its description allows and forbids.
+    pip_part "$schemathesis" "schemathesis==$SCHEMATHESIS_VERSION"
 }
 
 # Whether a file system of our own can be mounted here, as the power-cut tests do.
@@ -231,6 +252,7 @@ probe_machine() {
     [ $strict = yes ] || return 0
     can_mount >/dev/null 2>&1 || lacks power_cut "a file system of their own (root and loop devices)"
     has_softhsm || lacks softhsm "SoftHSM (package softhsm2)"
+    has_brokers || lacks brokers "RabbitMQ and NATS (packages rabbitmq-server and nats-server)"
 }
 
 # What the gateway has only with its feature `otel`, which no other stage compiles. Features are those of the
@@ -255,7 +277,7 @@ demo() {
 routes() {
     "$programs/hundi-testnet" postgres cargo test --workspace --profile "$profile" --no-fail-fast --test it -- \
         "$threads" --skip an_old_copy_of_the_books --skip two_gateways_do_not_share_a_directory \
-        api:: cheats:: counter:: desk:: events:: limits:: own:: passkeys:: programs:: roles:: stuck:: villages::
+        api:: cheats:: counter:: desk:: events:: limits:: own:: passkeys:: programs:: push:: roles:: stuck:: villages::
 }
 
 # What both programs answer to whatever their descriptions allow and forbid.

@@ -16,6 +16,7 @@ import { Again, Digits, Join, Newcomer, Unusable } from "/page/join.js";
 import { Laptop } from "/page/laptop.js";
 import { Limit } from "/page/limit.js";
 import { Lock } from "/page/lock.js";
+import { Notify, keepNotified } from "/page/notify.js";
 import { Online } from "/page/online.js";
 import { Message } from "/page/parts.js";
 import { Asked, Confirm, Pay } from "/page/pay.js";
@@ -34,7 +35,7 @@ const SAME_PURCHASE_S = 600;
 /** So long a line may take to come, or to come back, before anybody reads that there is none; milliseconds. */
 const AWAY_AFTER = 3000;
 
-const SCREENS = { Account, Again, Ask, Asked, Collect, Confirm, Detail, Digits, Evening, Groups, History, Home, Laptop, Limit, Lock, Online, Pay, People, Person, Poster, Refund, Village };
+const SCREENS = { Account, Again, Ask, Asked, Collect, Confirm, Detail, Digits, Evening, Groups, History, Home, Laptop, Limit, Lock, Notify, Online, Pay, People, Person, Poster, Refund, Village };
 
 /** Screens at which somebody waits for a payment. */
 const AWAITING = ["Ask", "Collect", "Poster", "Online"];
@@ -109,6 +110,7 @@ function Wallet() {
     tellBank();
     tellWithdrawn();
   }, [known?.own?.online, known?.own?.digits]);
+  useEffect(() => { if (known?.own?.online && !known.own.digits) keepNotified(); }, [known?.own?.online, language]);
   useEffect(() => {
     if (device.state !== "open") return;
     look();

@@ -95,12 +95,15 @@ function shown(all, here) {
   return [...whole.values()];
 }
 
+/** How many times longer the bank wants this page to wait, because many are open. Who waits for a payment does not. */
+let pace = 1;
+
 /** Asks now, and again a while after each answer, as long as the page is seen. Without a network it is asked the next time. */
 function again(pause, question, heard, failed = () => {}) {
   let [timer, isWanted] = [0, true];
   const look = async () => {
     if (!document.hidden) await question().then((said) => isWanted && heard(said), () => isWanted && failed());
-    if (isWanted) timer = setTimeout(look, pause);
+    if (isWanted) timer = setTimeout(look, pause === ASK_OFTEN ? pause : pause * pace);
   };
   look();
   return () => {
@@ -130,7 +133,11 @@ export function useBank({ own, balance, payments = [] }, isWaiting) {
     if (isThere) return again(isWaiting ? ASK_OFTEN : ASK_EVERY, () => hear(here), heard, () => setSilent(true));
   }, [isThere, isWaiting, here.size]);
   useEffect(() => {
-    if (isThere && !isSilent) return again(ASK_SELDOM, () => ask("/v1/account", {}), setAccount);
+    const heard = (said) => {
+      pace = said.pace || 1;
+      setAccount(said);
+    };
+    if (isThere && !isSilent) return again(ASK_SELDOM, () => ask("/v1/account", {}), heard);
     setAccount(null);
   }, [isThere, isSilent, list.all, balance?.left_minor, balance?.promised_unsettled_minor, balance?.received_settled_minor]);
   const [requests, setRequests] = useState([]);

@@ -5,6 +5,7 @@ import { Problem } from "/page/codes.js";
 import { ask } from "/page/device.js";
 import { FirstScreen } from "/page/home.js";
 import { isLocked } from "/page/lock.js";
+import { isNotified } from "/page/notify.js";
 import { Back, Bar, Dock, Icon, Sum } from "/page/parts.js";
 import { spendable } from "/page/purse.js";
 import { day, money, readSum, say, sign } from "/page/words.js";
@@ -39,7 +40,7 @@ export function Limit({ own, balance, account, payments, go, look }) {
           <button class="or" onClick=${wish}>${say("ask-bank")}</button></div>`}
         <${Problem} text=${problem || (!asked && last?.reason)} /></div>
       ${own && html`<div>${leads("Account", say("account"), account && money(account.balance_minor, currency))}${leads("Lock", say("lock"), say(isLocked() ? "on" : "off"))}
-        ${leads("Groups", say("groups"))}${leads("Village", say("box"), own.boxes.length > 0 && say("box-in-reach"))}</div>`}
+        ${leads("Notify", say("notify"), say(isNotified() ? "on" : "off"))}${leads("Groups", say("groups"))}${leads("Village", say("box"), own.boxes.length > 0 && say("box-in-reach"))}</div>`}
       <${FirstScreen} /></div>
     <${Dock}><${Back} go=${go} /></${Dock}></section>`;
 }

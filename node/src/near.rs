@@ -28,7 +28,9 @@ use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 /// Pages that are connected at once: some more than the node serves, which says who goes for a newcomer.
-const SOCKETS_MAX: usize = 320;
+pub const SOCKETS_MAX: usize = 320;
+/// What is read from one at a time: most say little, and each has its own.
+const READ_BYTES: usize = 2048;
 /// Pages that are at the board at once, and for how long each one.
 const VISITS: (usize, Duration) = (64, Duration::from_secs(30));
 /// For whoever types the address of a box into a browser.
@@ -40,19 +42,27 @@ const GREETING: &str =
 pub struct Door {
     daemon: Daemon,
     places: Arc<Semaphore>,
+    all: usize,
 }
 
 impl Door {
-    /// One to that daemon.
-    pub fn new(daemon: Daemon) -> Self {
-        Self { daemon, places: Arc::new(Semaphore::new(SOCKETS_MAX)) }
+    /// One to that daemon, whose engine holds so large a crowd.
+    pub fn new(daemon: Daemon, crowd: usize) -> Self {
+        let all = SOCKETS_MAX + crowd;
+        Self { daemon, places: Arc::new(Semaphore::new(all)), all }
+    }
+
+    /// How many pages are connected.
+    pub fn connected(&self) -> usize {
+        self.all - self.places.available_permits()
     }
 
     /// Carries the link of a page, if there is room. What is said on it proves itself, whatever site has opened it.
     pub fn carry(&self, upgrade: WebSocketUpgrade) -> Option<Response> {
-        let place = Arc::clone(&self.places).try_acquire_owned().ok()?;
+        let place = (Arc::clone(&self.places).try_acquire_owned().ok()?, serve::socket_place()?);
         let sockets = self.daemon.sockets().clone();
         let upgrade = upgrade.max_message_size(SOCKET_BYTES_MAX).max_frame_size(SOCKET_BYTES_MAX);
+        let upgrade = upgrade.read_buffer_size(READ_BYTES).write_buffer_size(0);
         Some(upgrade.on_upgrade(move |socket| async move {
             let _place = place;
             sockets.carry(frames(socket), false).await;
@@ -121,7 +131,7 @@ pub async fn serve(
     let routes = Router::new().route("/", get(GREETING)).route("/v1/link", get(link));
     let routes = routes.route("/v1/groups", get(at_board));
     let admits = if anybody { |_| true } else { is_near };
-    serve::serve_only(listener, routes.with_state(Door::new(daemon)), admits).await
+    serve::serve_only(listener, routes.with_state(Door::new(daemon, 0)), admits).await
 }
 
 /// The addresses at which phones may find a box that listens at `near`, by where its node `listens`.

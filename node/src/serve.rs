@@ -10,10 +10,10 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use std::io;
 use std::net::IpAddr;
 use std::pin::pin;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 use tokio::net::TcpListener;
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, SemaphorePermit};
 
 /// After so long without a whole request, or while an answer is not read, a connection is closed: whoever comes back
 /// makes another one.
@@ -36,6 +36,17 @@ pub fn open_files() -> u64 {
     }
     let raised = setrlimit(Resource::Nofile, Rlimit { current: Some(wanted), maximum });
     raised.map_or(held, |()| wanted)
+}
+
+/// How many WebSockets this process holds, of all kinds together: five eighths of its files.
+pub fn sockets_max() -> usize {
+    usize::try_from(open_files() / 8 * 5).unwrap_or(usize::MAX)
+}
+
+/// The place of one of them, if there is any left.
+pub fn socket_place() -> Option<SemaphorePermit<'static>> {
+    static PLACES: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(sockets_max()));
+    PLACES.try_acquire().ok()
 }
 
 /// Serves until `end` completes, and then until whoever was inside has an answer.

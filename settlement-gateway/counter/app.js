@@ -15,6 +15,7 @@ import { Moved } from "/counter/moved.js";
 import { Do, given, Screen } from "/counter/parts.js";
 import { Passkeys } from "/counter/passkeys.js";
 import { Payment } from "/counter/payment.js";
+import { Programs } from "/counter/programs.js";
 import { Request } from "/counter/request.js";
 import { Rules } from "/counter/rules.js";
 import { Send } from "/counter/send.js";
@@ -37,6 +38,7 @@ const SCREENS = {
   details: () => html`<${Details} />`,
   pause: () => html`<${Pause} />`,
   passkeys: () => html`<${Passkeys} />`,
+  programs: () => html`<${Programs} />`,
   rules: () => html`<${Rules} />`,
   ward: ({ of, month }) => (month ? html`<${Moved} key=${of} month=${month} ward=${of} />` : html`<${Ward} key=${of} id=${of} />`),
   me: ({ me, left, spoken }) => html`<${Me} me=${me} left=${left} spoken=${spoken} />`,

@@ -22,6 +22,7 @@ use axum::Router;
 use axum::body::HttpBody;
 use axum::extract::{DefaultBodyLimit, Request, State};
 use axum::http::StatusCode;
+use axum::http::{HeaderValue, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use desk::logins;
@@ -94,6 +95,7 @@ pub(crate) fn router(shared: Arc<Service>) -> Router {
             Problem::new(StatusCode::METHOD_NOT_ALLOWED, detail)
         })
         .layer(middleware::from_fn(guard::challenge))
+        .layer(middleware::map_response(protect))
         .layer(middleware::from_fn_with_state(Arc::clone(&shared), request::correlate))
         .with_state(shared)
 }
@@ -133,4 +135,14 @@ async fn admit(State(shared): App, mut request: Request, next: Next) -> Response
 /// A number below the bounds of this API, as a semaphore takes it.
 fn count(number: usize) -> u32 {
     u32::try_from(number).unwrap_or(u32::MAX)
+}
+
+/// No browser takes an answer for a page, and no proxy keeps one.
+async fn protect(mut response: Response) -> Response {
+    for (name, value) in
+        [(header::X_CONTENT_TYPE_OPTIONS, "nosniff"), (header::CACHE_CONTROL, "no-store")]
+    {
+        response.headers_mut().entry(name).or_insert(HeaderValue::from_static(value));
+    }
+    response
 }

@@ -252,7 +252,11 @@ pub async fn build(config: Config) -> Result<Application, BuildError> {
         mdns,
         reach: reach.map(|list| list.into_iter().collect()),
         bluetooth,
-        engine: engine::Config { intake: true, ..engine::Config::default() },
+        engine: engine::Config {
+            intake: true,
+            crowd: people::crowd(),
+            ..engine::Config::default()
+        },
         free_bytes_min: FREE_BYTES_MIN,
     })
     .await?;
@@ -555,6 +559,7 @@ impl Application {
         intakes.spawn(crate::service::crashes::run(Arc::clone(&shared)));
         intakes.spawn(crate::service::feed::live::run(Arc::clone(&shared)));
         intakes.spawn(crate::webhooks::run(Arc::clone(&shared)));
+        intakes.spawn(crate::push::run(Arc::clone(&shared)));
         intakes.spawn(people::clear_board(Arc::clone(&shared)));
         let stopped = Arc::new(Notify::new());
         let operations = operations.map(|kept| {

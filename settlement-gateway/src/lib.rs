@@ -32,6 +32,7 @@ mod passkeys;
 mod passwords;
 pub mod people;
 mod problem;
+mod push;
 pub mod rebuild;
 mod recovered;
 pub mod register;

@@ -65,6 +65,10 @@ const OLDEST: Name = Name(
     "Age of the oldest entry that waits or is contested, 0 without one",
 );
 const REVIEWS: Name = Name("reviews_open", "Reviews of contradictions that are open");
+const PARKED: Name = Name(
+    "webhooks_parked",
+    "Webhooks of the bank itself that get nothing until somebody replays them",
+);
 const POOL: Name = Name("guarantee_pool_minor", "What the guarantee pool holds, in minor units");
 const EXPOSURE: Name = Name(
     "guarantee_exposure_minor",
@@ -97,6 +101,7 @@ pub(crate) struct Metrics {
     entries: Family<One<&'static str>, Gauge>,
     oldest: Family<One<&'static str>, Gauge>,
     reviews: Gauge,
+    parked: Gauge,
     pool: Family<One<String>, Gauge>,
     exposure: Family<One<String>, Gauge>,
 }
@@ -156,6 +161,7 @@ impl Metrics {
             entries: register(&mut registry, &ENTRIES, Family::default()),
             oldest: register(&mut registry, &OLDEST, Family::default()),
             reviews: register(&mut registry, &REVIEWS, Gauge::default()),
+            parked: register(&mut registry, &PARKED, Gauge::default()),
             pool: register(&mut registry, &POOL, Family::default()),
             exposure: register(&mut registry, &EXPOSURE, Family::default()),
             registry,
@@ -192,6 +198,11 @@ impl Metrics {
     /// A unit of work is durable.
     pub(crate) fn committed(&self, took: Duration) {
         self.commits.observe(took.as_secs_f64());
+    }
+
+    /// So many of the bank's own webhooks are parked.
+    pub(crate) fn parked(&self, count: usize) {
+        self.parked.set(clamped(count));
     }
 
     /// Everything as text.

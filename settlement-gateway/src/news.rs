@@ -11,14 +11,17 @@ use crate::limits::{NEWS_PAUSE, NEWS_UNANSWERED_MAX};
 use crate::store::{JournalStore, StoreError};
 use hundi_journal::input::Input;
 use hundi_journal::news::{Cursor, NEWS_SECONDS, News, Paid, Payee, Told};
-use hundi_journal::past::Past;
+use hundi_journal::past::{Past, Topic};
 use hundi_ledger::id::{AuthorId, BankNumber, NetworkId, PublicKey};
 use hundi_node::daemon::Daemon;
 use hundi_node::engine::ask;
 use hundi_node::engine::{LinkId, Peer};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use tokio::sync::Notify;
+
+/// So many events are read in the time that it takes to look for one payee's.
+const EVENTS_PER_LOOK: u64 = 8;
 
 /// See the module.
 #[derive(Debug)]
@@ -31,12 +34,14 @@ pub(crate) struct Teller {
     /// Called when a peer may have time, or somebody may have been paid.
     wake: Arc<Notify>,
     links: BTreeMap<LinkId, Telling>,
+    /// Number of the last event when it was last asked who has nothing to hear.
+    seen: u64,
 }
 
 /// What the peer of a link has been told.
 #[derive(Debug)]
 struct Telling {
-    author: AuthorId,
+    payee: Payee,
     /// How far it has been told, heard or not.
     cursor: Cursor,
     /// What it has not answered yet: which time it was, of how many payments, and how far it has been told then.
@@ -74,7 +79,7 @@ impl Teller {
         (network, number): (NetworkId, BankNumber),
         wake: Arc<Notify>,
     ) -> Self {
-        Self { daemon, bank, journal, network, number, wake, links: BTreeMap::new() }
+        Self { daemon, bank, journal, network, number, wake, links: BTreeMap::new(), seen: 0 }
     }
 
     /// Tells everybody who has time, whenever there may be something, until node or bank stops.
@@ -93,11 +98,16 @@ impl Teller {
         let mut peers = peers.map_err(|_| Pause::Stopping)?;
         peers.retain(|peer| peer.author.is_some_and(|author| author.bank == self.number));
         self.hear_answers(&peers).await?;
-        let has_time = |peer: &Peer| {
-            let sent = self.links.get(&peer.link).map_or(0, Telling::unanswered);
-            !peer.syncing && peer.in_sync.is_some() && sent < NEWS_UNANSWERED_MAX
-        };
-        peers.retain(has_time);
+        if !self.links.is_empty() {
+            self.pass_over().await?;
+        }
+        let may_hear =
+            |it: &Telling| it.looked < self.seen.max(1) && it.unanswered() < NEWS_UNANSWERED_MAX;
+        peers.retain(|peer| {
+            !peer.syncing
+                && peer.in_sync.is_some()
+                && self.links.get(&peer.link).is_none_or(may_hear)
+        });
         if peers.is_empty() {
             return Ok(());
         }
@@ -115,16 +125,47 @@ impl Teller {
         Ok(())
     }
 
+    /// Notes who has nothing to hear of the new events. Where many are connected it costs less to read those once than to look for each.
+    async fn pass_over(&mut self) -> Result<(), Pause> {
+        let (network, last) = (self.network, self.bank.ask(|bank| bank.past().last()).await?);
+        let before = std::mem::replace(&mut self.seen, last);
+        if before == 0
+            || before >= last
+            || last - before > EVENTS_PER_LOOK * self.links.len() as u64
+        {
+            return Ok(());
+        }
+        let topics = self.beside(move |journal| {
+            let mut topics = BTreeSet::new();
+            let read = journal.read(before + 1, &mut |event| {
+                event.topics(&network, |topic| _ = topics.insert(topic));
+                event.number < last
+            });
+            read.map(|()| topics)
+        });
+        let topics = topics.await??;
+        for held in
+            self.links.values_mut().filter(|it| it.looked >= before && it.cursor.open.is_empty())
+        {
+            let own = [Topic::Customer(held.payee.customer), Topic::Payee(held.payee.author.key)];
+            if !own.iter().any(|it| topics.contains(it)) {
+                held.looked = held.looked.max(last);
+            }
+        }
+        Ok(())
+    }
+
     /// Notes what peers have answered, and forgets links that are gone.
     async fn hear_answers(&mut self, peers: &[Peer]) -> Result<(), Pause> {
         let told: BTreeMap<LinkId, &Peer> = peers.iter().map(|peer| (peer.link, peer)).collect();
-        self.links
-            .retain(|id, held| told.get(id).is_some_and(|peer| peer.author == Some(held.author)));
+        self.links.retain(|id, held| {
+            told.get(id).is_some_and(|peer| peer.author == Some(held.payee.author))
+        });
         let mut moved = Vec::new();
         for (id, held) in &mut self.links {
             let answered = told.get(id).map_or(0, |peer| peer.told);
             while let Some((_, _, cursor)) = held.sent.pop_front_if(|(at, ..)| *at <= answered) {
-                moved.push((held.author.key, cursor));
+                moved.push((held.payee.author.key, cursor));
             }
         }
         self.move_cursors(moved).await
@@ -158,8 +199,7 @@ impl Teller {
     async fn tell(&mut self, link: LinkId, payee: Payee, past: &Past) -> Result<(), Pause> {
         if !self.links.contains_key(&link) {
             let cursor = self.begin(payee.author.key, past).await?;
-            let (author, sent) = (payee.author, VecDeque::new());
-            let telling = Telling { author, cursor, sent, looked: 0 };
+            let telling = Telling { payee, cursor, sent: VecDeque::new(), looked: 0 };
             self.links.insert(link, telling);
         }
         let Some(held) = self.links.get(&link).filter(|held| held.looked < past.last()) else {

@@ -28,7 +28,9 @@ use hundi_api::people::Bank;
 use hundi_ledger::record::network::Network;
 use hundi_node::api::guard;
 use hundi_node::engine::board::MESSAGE_BYTES_MAX;
-use hundi_node::near::Door;
+use hundi_node::engine::limits::CROWD_MAX;
+use hundi_node::near::{Door, SOCKETS_MAX};
+use hundi_node::serve::sockets_max;
 use std::sync::Arc;
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 use tokio::sync::Semaphore;
@@ -41,6 +43,11 @@ const POLICY: &str = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; 
     img-src 'self' blob:; connect-src 'self' ws://*:4250; worker-src 'self'; manifest-src 'self'; \
     base-uri 'none'; form-action 'none'; frame-ancestors 'none'; \
     require-trusted-types-for 'script'; trusted-types hundi";
+
+/// How many phones a gateway holds besides those that it tells everything.
+pub(crate) fn crowd() -> usize {
+    sockets_max().saturating_sub(SOCKETS_MAX).min(CROWD_MAX)
+}
 
 /// What people's routes share.
 #[derive(Debug)]
@@ -60,7 +67,8 @@ type Here = State<Arc<People>>;
 
 impl People {
     pub(crate) fn new(app: Arc<Service>, network: Network, origin: String, page: Page) -> Self {
-        let (door, parcels) = (Door::new(app.daemon.clone()), Semaphore::new(parcel::AT_ONCE));
+        let (door, parcels) =
+            (Door::new(app.daemon.clone(), crowd()), Semaphore::new(parcel::AT_ONCE));
         let passkeys = Passkeys::new(&origin, "people_url");
         let callers = callers::Callers::new(&app.desk.rules.programs);
         Self { app, network, origin, page, door, parcels, passkeys, callers }
@@ -78,6 +86,7 @@ pub(crate) fn router(people: Arc<People>) -> Router {
         .route("/v1/account/lost", post(account::lost))
         .route("/v1/account/contacts", post(account::contacts))
         .route("/v1/account/withdrawn", post(account::withdrawn))
+        .route("/v1/account/push", post(account::push))
         .route("/v1/parcel", post(parcel::hand_in).layer(DefaultBodyLimit::max(parcel::BYTES_MAX)))
         .route("/v1/groups", post(board::visit).layer(DefaultBodyLimit::max(MESSAGE_BYTES_MAX)))
         .route_layer(middleware::from_fn_with_state(
@@ -103,7 +112,7 @@ pub(crate) fn router(people: Arc<People>) -> Router {
         .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
         .layer(middleware::from_fn_with_state(Arc::clone(&people), let_in))
         .layer(middleware::from_fn_with_state(Arc::clone(&people), callers::across_sites))
-        .layer(middleware::from_fn(protect))
+        .layer(middleware::from_fn_with_state(Arc::clone(&people), protect))
         .layer(middleware::from_fn(guard::read_whole))
         .layer(middleware::from_fn_with_state(Arc::clone(&people.app.monitor), count))
         .with_state(people)
@@ -142,7 +151,7 @@ async fn store_answers(
 }
 
 /// What a browser is told with every answer.
-async fn protect(request: Request, next: Next) -> Response {
+async fn protect(State(people): Here, request: Request, next: Next) -> Response {
     let mut response = next.run(request).await;
     let told: [(HeaderName, &str); 5] = [
         (header::CONTENT_SECURITY_POLICY, POLICY),
@@ -151,7 +160,10 @@ async fn protect(request: Request, next: Next) -> Response {
         (header::CACHE_CONTROL, "no-cache"),
         (HeaderName::from_static("cross-origin-opener-policy"), "same-origin"),
     ];
-    for (name, value) in told {
+    let only_tls = (header::STRICT_TRANSPORT_SECURITY, "max-age=31536000");
+    for (name, value) in
+        told.into_iter().chain(people.origin.starts_with("https:").then_some(only_tls))
+    {
         if let Ok(value) = HeaderValue::from_str(value) {
             response.headers_mut().insert(name, value);
         }

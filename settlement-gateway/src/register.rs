@@ -24,6 +24,7 @@ pub(crate) mod logins;
 pub(crate) mod notes;
 pub(crate) mod passkeys;
 pub(crate) mod programs;
+pub(crate) mod push;
 pub(crate) mod recoveries;
 pub mod rows;
 pub(crate) mod rules;

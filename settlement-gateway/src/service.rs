@@ -44,6 +44,7 @@ mod outcomes;
 mod owners;
 pub(crate) mod payments;
 mod promises;
+pub(crate) mod push;
 mod receipts;
 pub(crate) mod sales;
 mod search;

@@ -61,6 +61,10 @@ impl Known {
             }
         }
         let all = app.registered(|register| WEBHOOKS.all(register)).await?;
+        let is_parked = |it: &&HeldWebhook| {
+            it.who.is_empty() && it.hook.failing.as_ref().is_some_and(|it| it.next_try.is_none())
+        };
+        app.monitor.metrics.parked(all.iter().filter(is_parked).count());
         if all.is_empty() {
             (self.seen, self.idle) = (None, BTreeMap::new());
             return Ok(());

@@ -12,6 +12,7 @@ pub mod bound;
 pub mod contact;
 pub mod counter;
 pub mod couriers;
+pub mod crowd;
 pub mod difference;
 pub mod disk;
 pub mod drawing;

@@ -101,6 +101,31 @@ pub struct Account {
     /// What the bank has switched off for it, each with the bank's notice; `paused` has none.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub off: BTreeMap<String, String>,
+    /// How many times longer a wallet waits before it asks again, because many are open.
+    #[serde(default)]
+    pub pace: usize,
+}
+
+/// Where a browser is told while the wallet is closed, as it says that itself.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Subscription {
+    /// The address at its push service.
+    pub endpoint: String,
+    /// The key to which a text is sealed, in Base64 for addresses.
+    pub p256dh: String,
+    /// The secret that goes with that, likewise.
+    pub auth: String,
+    /// What the wallet speaks.
+    pub language: String,
+}
+
+/// Whether a wallet is told while it is closed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Pushing {
+    /// The bank has a subscription of this device.
+    pub is_on: bool,
+    /// The key by which push services know the bank, in Base64 for addresses.
+    pub key: String,
 }
 
 /// A device of the customer.

@@ -52,3 +52,35 @@ self.addEventListener("fetch", (event) => {
   const find = async () => (await held()) ?? (later.includes(pathname) ? keepLater().then(held, () => new Response(null, { status: 503 })) : fetch(event.request));
   event.respondWith(find());
 });
+
+/** What the bank tells a closed wallet, in the words that the page has. */
+async function show({ note: { what, id, name, amount_minor: minor, currency, decimals }, language }) {
+  const [tag, words] = await caches.match(`/page/words/${language}.json`).then(async (found) => [found ? language : "en", await (found ?? (await caches.match("/page/words/en.json"))).json()]);
+  const digits = minor % 10 ** decimals === 0 ? 0 : decimals;
+  const sum = new Intl.NumberFormat(`${tag}-IN-u-nu-latn`, { style: "currency", currency, minimumFractionDigits: digits, maximumFractionDigits: digits }).format(minor / 10 ** decimals);
+  const say = (word) => words[word].replace(/\{(\w+)\}/g, (_, part) => ({ sum, name })[part] ?? "");
+  const other = (word) => (name ? say(word) : "");
+  const [title, body] = {
+    came: () => [say("note-came"), other("from")],
+    cash: () => [say("note-came"), say("line-counter")],
+    asked: () => [say("asks"), say("note-open")],
+    "refused-in": () => [say("note-refused"), other("from")],
+    "refused-out": () => [say("note-refused"), other("to")],
+  }[what]?.() ?? ["hundi", say("note-open")];
+  await self.registration.showNotification(title, { body, tag: id, renotify: true, lang: tag, icon: "/page/icon.svg" });
+}
+
+self.addEventListener("push", (event) => {
+  const tell = async () => {
+    // An open wallet tells it itself. iPhones end a subscription that shows nothing.
+    const isSeen = (await self.clients.matchAll()).some((it) => it.visibilityState === "visible" && new URL(it.url).pathname === "/");
+    if (!isSeen || !("userAgentData" in navigator)) await show(event.data.json());
+  };
+  event.waitUntil(tell());
+});
+
+self.addEventListener("notificationclick", (event) => {
+  event.notification.close();
+  const open = async () => (await self.clients.matchAll()).find((it) => new URL(it.url).pathname === "/")?.focus() ?? self.clients.openWindow("/");
+  event.waitUntil(open());
+});

@@ -21,6 +21,8 @@ pub struct Config {
     pub resident_authors: usize,
     /// Links served at once, at most [`LINKS_MAX`].
     pub links: usize,
+    /// Phones that a gateway holds besides, which hear only what concerns them.
+    pub crowd: usize,
 }
 
 impl Default for Config {
@@ -33,6 +35,7 @@ impl Default for Config {
             is_box: false,
             resident_authors: RESIDENT_AUTHORS_MAX,
             links: LINKS_MAX,
+            crowd: 0,
         }
     }
 }

@@ -26,6 +26,9 @@ pub enum LinkKind {
     /// A phone's page, which opens it, with its village's box. As [`LinkKind::Mesh`], but the page says whom it pays, hears only what
     /// concerns it, and may carry parcels.
     Post,
+    /// A phone's page at its bank's gateway, as the gateway sees it. As [`LinkKind::Mesh`] while few are connected; of many, most
+    /// hear only what concerns them.
+    Bank,
 }
 
 /// Where an item came from; it is not sent back there.

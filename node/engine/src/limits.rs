@@ -7,6 +7,12 @@ use hundi_ledger::sync::{CACHE_OFFERS_MAX, ITEMS_PER_TURN_MAX};
 /// Links served at once. A phone keeps a handful, a gateway some dozens; each costs a session.
 pub const LINKS_MAX: usize = 256;
 
+/// Phones that a gateway holds besides, at most: they hear only what concerns them.
+pub const CROWD_MAX: usize = 16_000;
+
+/// Of those, links without a certified key of their own: phones that have just joined, and whoever only wants to take room.
+pub const CROWD_STRANGERS_MAX: usize = 1024;
+
 /// Of eight links so many are kept although newcomers come, because they have a certified key: one for
 /// each key, those of the most use.
 pub const CERTIFIED_OF_EIGHT: usize = 6;
@@ -140,7 +146,7 @@ pub const PARCEL_OTHERS_BYTES_MAX: usize = 64 * 1024;
 pub const PARCEL_EVERY_MS: u64 = 2_000;
 
 /// Outputs of one call besides deletions: the items and messages of one sync turn, or what
-/// publishing a full command sends to every link.
+/// publishing a full command sends to every link. A crowd adds one for each phone and item that concerns it.
 pub const OUTPUTS_MAX: usize = 4 * (PUBLISH_ITEMS_MAX * LINKS_MAX + ITEMS_PER_TURN_MAX);
 
 /// Bytes of the longest engine message besides items and session messages: an offer.

@@ -4,6 +4,7 @@
 //! is to be carried on.
 
 mod budget;
+mod crowd;
 mod link;
 mod news;
 mod peer;
@@ -17,13 +18,13 @@ pub use peer::Peer;
 
 use crate::config::Config;
 use crate::input::{LinkId, LinkKind};
-use crate::limits::LINKS_MAX;
+use crate::limits::{CROWD_MAX, LINKS_MAX};
 use crate::message::{Answered, Message, Prove, Reply, TAG_SYNC_LAST};
 use crate::output::{CloseReason, Event, Output, Payload, Published};
 use crate::prove;
 use crate::step::Step;
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
+use crowd::Served;
 use hundi_ledger::id::{AuthorId, Hash, NetworkId};
 use hundi_ledger::offer::Offer;
 use hundi_ledger::replica::Replica;
@@ -64,8 +65,9 @@ pub(crate) struct Links {
     /// Whose device this is.
     own: Option<AuthorId>,
     links_max: usize,
+    crowd_max: usize,
     sync_interval_ms: u64,
-    links: BTreeMap<LinkId, Link>,
+    links: Served,
     /// How often a link came up or brought news.
     uses: u64,
 }
@@ -76,8 +78,9 @@ impl Links {
             network,
             own,
             links_max: config.links.min(LINKS_MAX),
+            crowd_max: config.crowd.min(CROWD_MAX),
             sync_interval_ms: config.sync_interval_ms,
-            links: BTreeMap::new(),
+            links: Served::default(),
             uses: 0,
         }
     }
@@ -96,7 +99,8 @@ impl Links {
     ) -> bool {
         self.uses += 1;
         link.useful = self.uses;
-        if self.links.len() >= self.links_max && !self.links.contains_key(&id) {
+        self.links.remove(&id);
+        if self.links.front.len() >= self.links_max && !self.step_back(step, replica) {
             let gone = self.gives_way(replica).unwrap_or(id);
             step.say(Output::CloseLink { link: gone, reason: CloseReason::TooManyLinks });
             if gone == id {
@@ -104,7 +108,7 @@ impl Links {
             }
             self.links.remove(&gone);
         }
-        self.links.insert(id, link);
+        self.links.front.insert(id, link);
         true
     }
 
@@ -137,7 +141,9 @@ impl Links {
                 Ok(Message::Reply(Reply::NotNow { entry, reason })) => {
                     return Some(Heard::NotNow { entry, reason });
                 }
-                Ok(Message::Prove(prove)) if mesh && self.proves(step, id, prove) => return None,
+                Ok(Message::Prove(prove)) if mesh && self.proves(step, replica, id, prove) => {
+                    return None;
+                }
                 Ok(Message::Post { payee, offer }) if is_page => {
                     return Some(Heard::Posted(Posted::Payment { payee, offer }));
                 }
@@ -158,14 +164,17 @@ impl Links {
     }
 
     /// Takes the proof of a peer's key; false if it does not hold.
-    fn proves(&mut self, step: &mut Step<'_>, id: LinkId, prove: Prove) -> bool {
-        let Some(link) = self.links.get_mut(&id) else { return true };
+    fn proves(&mut self, step: &mut Step<'_>, replica: &Replica, id: LinkId, prove: Prove) -> bool {
+        let Some(link) = self.links.get(&id) else { return true };
         let Prove { author, signature } = prove;
         let theirs = !link.initiator;
         if !prove::holds(&self.network, &link.handshake_hash, theirs, &author, &signature) {
             return false;
         }
+        // The crowd finds a link by the key that it had when it stepped back.
+        let Some(mut link) = self.links.remove(&id) else { return true };
         link.proven = Some(author);
+        self.put_in_front(step, replica, id, link);
         step.event(Event::LinkProved { link: id, author });
         true
     }
@@ -183,13 +192,20 @@ impl Links {
 
     /// What came of an item that was heard on a link: news make the link useful, and what no honest node forwards
     /// counts against it.
-    pub(crate) fn judge(&mut self, step: &mut Step<'_>, id: LinkId, published: Published) {
+    pub(crate) fn judge(
+        &mut self,
+        step: &mut Step<'_>,
+        replica: &Replica,
+        id: LinkId,
+        published: Published,
+    ) {
         match published {
             Published::Invalid => self.misbehaved(step, id),
             Published::Taken => {
                 self.uses += 1;
-                if let Some(link) = self.links.get_mut(&id) {
+                if let Some(mut link) = self.links.remove(&id) {
                     link.useful = self.uses;
+                    self.put_in_front(step, replica, id, link);
                 }
             }
             _ => {}
@@ -207,7 +223,7 @@ impl Links {
 
     /// Says something on a link, if it is still up.
     pub(crate) fn say(&self, step: &mut Step<'_>, id: LinkId, message: &Message) {
-        if self.links.contains_key(&id) {
+        if self.links.get(&id).is_some() {
             step.send(id, Payload::Message(message.encode()));
         }
     }
@@ -215,7 +231,7 @@ impl Links {
     /// Says something to every node of the mesh. A page has its own words for a box.
     pub(crate) fn say_to_all(&self, step: &mut Step<'_>, message: &[u8]) {
         let hears = |link: &Link| link.kind != LinkKind::Payment && !link.is_box();
-        for (id, _) in self.links.iter().filter(|(_, link)| hears(link)) {
+        for (id, _) in self.links.front.iter().filter(|(_, link)| hears(link)) {
             step.send(*id, Payload::Message(message.to_vec()));
         }
     }

@@ -138,6 +138,7 @@ mod tests {
         let account = |lines| Account {
             off: Default::default(),
             near: None,
+            pace: 1,
             account: String::new(),
             name: "Asha\r\n".to_owned(),
             currency: "INR".to_owned(),

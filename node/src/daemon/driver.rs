@@ -358,7 +358,7 @@ impl Driver {
             match event {
                 LinkEvent::Up(info) => {
                     let link = Carrier::Socket.number(info.link);
-                    let kind = if self.engine.is_box() { LinkKind::Post } else { LinkKind::Mesh };
+                    let kind = if self.engine.is_box() { LinkKind::Post } else { LinkKind::Bank };
                     self.link_up(link, Peer::PAGE.to_owned(), info, kind).await;
                 }
                 LinkEvent::Message { link, bytes } => {

@@ -9,6 +9,7 @@ use crate::service::customer::contacts::CONTACTS_MAX;
 use crate::service::customer::{devices, requests};
 use crate::service::grants::stop_lost;
 use crate::service::moved::{Known, moved};
+use crate::service::push::{self, Wish};
 use crate::service::{accounts, parse, payments, sales, switches};
 use crate::store::{AccountRow, StoreError};
 use crate::wire::payments::Payments;
@@ -18,13 +19,15 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use hundi_api::Done;
 use hundi_api::counter::Requests;
-use hundi_api::people::{Account, Contact, Contacts, Question};
+use hundi_api::people::{Account, Contact, Contacts, Pushing, Question};
 use hundi_journal::account::{Account as Book, CustomerId};
 use hundi_ledger::ask::Asking;
 use hundi_ledger::id::{AuthorId, Serial, Signature};
 
 /// The longest link to a code on the wall has half of this.
 const LINK_BYTES_MAX: usize = 2_000;
+/// So many open wallets ask as often as they like: some 400 times a second together. More share that.
+const AT_FULL_PACE: usize = 1_000;
 
 /// Who asks, if it is a device that may.
 pub(super) async fn asks(
@@ -150,6 +153,20 @@ pub(super) async fn withdrawn(
     sales::withdraw(&people.app, &author.key, &request).await.map(|()| Json(Done {}))
 }
 
+/// Whether the wallet is told while it is closed. The question may bring a subscription, or `end` it.
+pub(super) async fn push(
+    State(people): Here,
+    Body(question): Body<Question>,
+) -> Result<Json<Pushing>, Problem> {
+    let (author, customer) = asks(&people, &question).await?;
+    let wish = match question.about.as_deref() {
+        None | Some("") => Wish::Key,
+        Some("end") => Wish::End,
+        Some(at) => Wish::Begin(serde_json::from_str(at).map_err(Problem::input)?),
+    };
+    push::wish(&people.app, author, customer, wish).await.map(Json)
+}
+
 /// Whom the customer pays again by phone. The question may bring a change.
 pub(super) async fn contacts(
     State(people): Here,
@@ -229,5 +246,6 @@ async fn tell(
     let named = |it: Switch| Some((serde_json::json!(it.way).as_str()?.to_owned(), it.notice));
     let off = switches::of(app, customer, None).await?.into_iter().filter_map(named);
     let off = off.chain(paused.map(|_| ("paused".to_owned(), String::new()))).collect();
-    Ok(Json(Account { account, name, currency, balance_minor, devices, lines, near, off }))
+    let pace = people.door.connected().div_ceil(AT_FULL_PACE).max(1);
+    Ok(Json(Account { account, name, currency, balance_minor, devices, lines, near, off, pace }))
 }

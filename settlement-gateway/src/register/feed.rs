@@ -56,7 +56,12 @@ impl Notice {
 
     /// Kind, id, about and body of its row: whoever makes the change adds that in the same transaction.
     pub(super) fn row(&self) -> Result<Vec<Value>, StoreError> {
-        Ok(WAITING.adding(&self.key(), None, self)?.1)
+        Ok(self.adding()?.1)
+    }
+
+    /// The statement that keeps it.
+    pub(super) fn adding(&self) -> Result<Asked, StoreError> {
+        WAITING.adding(&self.key(), None, self)
     }
 }
 

@@ -2,6 +2,7 @@
 
 use super::Register;
 use super::drawers::Drawer;
+use super::feed::Notice;
 use crate::store::StoreError;
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::{Pot, SHARES_MAX, Terms};
@@ -83,12 +84,19 @@ pub(crate) fn latest(
 }
 
 /// Keeps a hold, and has its payers find it. Of several who open one at once, the first one's stays.
-pub(crate) fn open(register: &dyn Register, hold: &Hold) -> Result<(), StoreError> {
+pub(crate) fn open(
+    register: &dyn Register,
+    hold: &Hold,
+    told: &[Notice],
+) -> Result<(), StoreError> {
     let (pot, first) = (hold.pot(), Pot::new(&hold.reference, 0).account());
     let mut together = vec![HOLDS.adding(&pot.account().0, Some(first.0), hold)?];
     for (number, Share { account, .. }) in hold.moving().enumerate() {
         let share = pot.share(number);
         together.push(ASKED.adding(&share, Some(*account), &Asked { share })?);
+    }
+    for notice in told {
+        together.push(notice.adding()?);
     }
     register.change(&together).map(drop)
 }

@@ -63,3 +63,29 @@ pub(crate) fn end_all(register: &dyn Register, who: &str) -> Result<(), StoreErr
     )
     .map(drop)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::register::push::{Sender, Wallet};
+    use serde_json::{Value, json};
+
+    fn again<T: Serialize + DeserializeOwned>(stored: &Value) {
+        assert_eq!(&json!(serde_json::from_value::<T>(stored.clone()).unwrap()), stored);
+    }
+
+    #[test]
+    fn keys_webhooks_and_wallets_are_read_as_their_first_release_has_written_them() {
+        again::<HeldKey>(
+            &json!({ "id": "1", "name": "till", "account": "a", "rights": ["read", "pay_out"], "made": 1, "ends": 2, "old_ends": 3, "used": 4, "who": "w", "hash": "h", "old_hash": "o" }),
+        );
+        let failing = json!({ "since": 1, "tries": 2, "problem": "p", "next_try": 3 });
+        again::<HeldWebhook>(
+            &json!({ "id": "1", "url": "u", "types": ["payment"], "made": 1, "after": "0-0", "failing": failing, "secret": "s", "who": "", "replays": 1, "lease": [5, "l"] }),
+        );
+        again::<Wallet>(
+            &json!({ "author": "d", "account": "a", "endpoint": "e", "p256dh": "k", "auth": "s", "language": "hi" }),
+        );
+        again::<Sender>(&json!({ "secret": "s", "after": "0-0", "by": "b", "changes": 1 }));
+    }
+}

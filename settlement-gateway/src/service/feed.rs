@@ -88,6 +88,11 @@ impl Wanted {
         Self { whose, ..Self::default() }
     }
 
+    /// All events, with what they did to the books.
+    pub(crate) fn with_postings() -> Self {
+        Self { postings: true, ..Self::default() }
+    }
+
     /// An event as this one sees it, if it is wanted.
     fn shown(&self, event: &Event) -> Option<Event> {
         if self.id.as_ref().is_some_and(|id| *id != event.id) {

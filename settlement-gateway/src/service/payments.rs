@@ -22,6 +22,9 @@ pub(super) fn commands() -> Vec<Command> {
     vec![search("/v1/accounts/{id}/payments", "What a customer paid and was paid.", list)]
 }
 
+/// Payments that are looked through for one that was decided late.
+const LAST: usize = 200;
+
 /// Which payments.
 #[derive(Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
@@ -64,6 +67,31 @@ pub(crate) async fn own(
         payment.other_name.take_if(|_| !named.contains(&key));
     }
     Ok(list)
+}
+
+/// One payment as its owner reads it, if it is among the last ones until that event.
+pub(super) async fn among_last(
+    app: &Service,
+    account: (CustomerId, Currency),
+    event: u64,
+    id: &str,
+) -> Result<Option<Told>, Problem> {
+    // Most are the very last.
+    for limit in [1, LAST] {
+        let wanted = Wanted {
+            amount_minor: None,
+            from: None,
+            to: None,
+            before: Some(event + 1),
+            limit: Some(limit),
+        };
+        if let Some(found) =
+            own(app, account, wanted).await?.payments.into_iter().find(|it| it.id == id)
+        {
+            return Ok(Some(found));
+        }
+    }
+    Ok(None)
 }
 
 async fn all(

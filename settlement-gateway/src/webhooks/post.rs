@@ -10,10 +10,10 @@ use std::net::IpAddr;
 use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
 use ureq::config::Config;
-use ureq::http::Uri;
+use ureq::http::{Response, StatusCode, Uri};
 use ureq::unversioned::resolver::{DefaultResolver, ResolvedSocketAddrs, Resolver};
 use ureq::unversioned::transport::{DefaultConnector, NextTimeout};
-use ureq::{Agent, Error};
+use ureq::{Agent, Body, Error};
 
 /// For one answer; and after so long no further event is begun in one turn.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -94,23 +94,48 @@ pub(super) struct Posted {
     pub(super) refused: Option<Refused>,
 }
 
-/// Posts events one after the other, until one is not taken or the turn is over. It takes none of the threads that others wait for.
+/// What posts: only to what may be reached.
+pub(crate) fn agent(allowed: Vec<IpNet>) -> Agent {
+    let config =
+        Agent::config_builder().timeout_global(Some(PATIENCE)).max_redirects(0).proxy(None);
+    let config = config.http_status_as_error(false).user_agent("hundi-gateway").build();
+    Agent::with_parts(config, DefaultConnector::new(), Outside(allowed))
+}
+
+/// Waits for a receiver on none of the threads that others wait for. The work can ask whether anybody still wants it.
+pub(crate) async fn apart<T: Send + 'static>(
+    work: impl FnOnce(&dyn Fn() -> bool) -> T + Send + 'static,
+) -> Result<T, Problem> {
+    let (tell, told) = oneshot::channel();
+    let work = move || {
+        let done = work(&|| !tell.is_closed());
+        drop(tell.send(done));
+    };
+    std::thread::Builder::new()
+        .name("post".to_owned())
+        .spawn(work)
+        .map_err(Problem::unavailable)?;
+    told.await.map_err(Problem::defect)
+}
+
+/// All that counts of an answer.
+pub(crate) fn status(mut answer: Response<Body>) -> StatusCode {
+    let _read = answer.body_mut().with_config().limit(ANSWER_BYTES_MAX).read_to_vec();
+    answer.status()
+}
+
+/// Posts events one after the other, until one is not taken or the turn is over.
 pub(super) async fn all(
     hook: Webhook,
     events: Vec<Event>,
     allowed: Vec<IpNet>,
 ) -> Result<Posted, Problem> {
-    let (tell, told) = oneshot::channel();
-    let work = move || {
-        let config =
-            Agent::config_builder().timeout_global(Some(PATIENCE)).max_redirects(0).proxy(None);
-        let config = config.http_status_as_error(false).user_agent("hundi-gateway").build();
-        let agent = Agent::with_parts(config, DefaultConnector::new(), Outside(allowed));
-        let (begun, mut posted, mut events) =
-            (Instant::now(), Posted::default(), events.into_iter());
+    let posted = apart(move |is_wanted| {
+        let (agent, begun) = (agent(allowed), Instant::now());
+        let (mut posted, mut events) = (Posted::default(), events.into_iter());
         while posted.refused.is_none()
             && begun.elapsed() < PATIENCE
-            && !tell.is_closed()
+            && is_wanted()
             && let Some(event) = events.next()
         {
             match one(&agent, &hook, &event) {
@@ -119,13 +144,9 @@ pub(super) async fn all(
             }
         }
         posted.is_all = posted.refused.is_none() && events.len() == 0;
-        drop(tell.send(posted));
-    };
-    std::thread::Builder::new()
-        .name("webhook".to_owned())
-        .spawn(work)
-        .map_err(Problem::unavailable)?;
-    told.await.map_err(Problem::defect)
+        posted
+    });
+    posted.await
 }
 
 fn one(agent: &Agent, hook: &Webhook, event: &Event) -> Result<(), Refused> {
@@ -141,7 +162,7 @@ fn one(agent: &Agent, hook: &Webhook, event: &Event) -> Result<(), Refused> {
     let request = agent.post(&hook.url).content_type("application/json").header("webhook-id", id);
     let answer =
         request.header("webhook-timestamp", at).header("webhook-signature", signature).send(&body);
-    let mut answer = answer.map_err(|error| {
+    let answer = answer.map_err(|error| {
         refused(match error {
             Error::HostNotFound => "its name leads to no address that may be reached",
             Error::Timeout(_) => "it did not answer within 10 seconds",
@@ -151,8 +172,7 @@ fn one(agent: &Agent, hook: &Webhook, event: &Event) -> Result<(), Refused> {
             _ => "it could not be reached",
         })
     })?;
-    let _read = answer.body_mut().with_config().limit(ANSWER_BYTES_MAX).read_to_vec();
-    match answer.status() {
+    match status(answer) {
         status if status.is_success() => Ok(()),
         status => Err(Refused { problem: format!("it answered {status}"), is_gone: status == 410 }),
     }

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, missing_docs, unreachable_pub)]
 
 mod api;
+mod brokers;
 mod cheats;
 mod clearing;
 mod client;
@@ -32,6 +33,7 @@ mod parts;
 mod passkeys;
 mod patience;
 mod programs;
+mod push;
 mod rebuild;
 mod register;
 mod restores;

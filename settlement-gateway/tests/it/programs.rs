@@ -103,6 +103,13 @@ async fn a_caller_hears_what_is_left_and_only_named_sites_read_answers() {
     let asked = gateway.with(move |bank| {
         let (shop, _) = customer(bank, &people, "Tea", "98765 43210", 0);
         let key = shop.ok("/v1/keys", &json!({ "name": "till", "rights": ["read"] }));
+        for url in [format!("{}/v1/bank", people.base()), format!("{}/health", bank.base())] {
+            let headers = ureq::get(url).call().unwrap().headers().clone();
+            assert!(
+                headers["x-content-type-options"] == "nosniff"
+                    && headers.contains_key("cache-control")
+            );
+        }
         let told = |origin: &str| {
             let request = ureq::get(format!("{}/v1/me", people.base()))
                 .config()

@@ -54,8 +54,9 @@ pub struct CounterArgs {
 
 /// What one part came to.
 #[derive(Clone, Copy, Debug)]
-struct Part {
-    per_s: u64,
+pub(super) struct Part {
+    pub(super) count: u64,
+    pub(super) per_s: u64,
     p50_us: u64,
     p95_us: u64,
     memory_percent: u64,
@@ -104,17 +105,17 @@ pub fn run(args: &CounterArgs) -> Result<Report> {
 }
 
 /// A number of thousandths as a decimal.
-fn thousandths(number: u64) -> Value {
+pub(super) fn thousandths(number: u64) -> Value {
     let text = format!("{}.{:03}", number / 1_000, number % 1_000);
     text.parse::<serde_json::Number>().map_or(Value::Null, Value::Number)
 }
 
-fn hundredths(number: u64) -> Value {
+pub(super) fn hundredths(number: u64) -> Value {
     thousandths(number * 10)
 }
 
 /// A gateway with an address for people.
-fn open(dir: &Path, home: &Path) -> Result<(Process, SocketAddr)> {
+pub(super) fn open(dir: &Path, home: &Path) -> Result<(Process, SocketAddr)> {
     let binaries = Binaries::find()?;
     let init = ["init", "--network", "counter", "--bank", "1", "--name", "Bank"];
     let _made: Value = run_json(&binaries.gateway, home, &init)?;
@@ -137,21 +138,35 @@ fn open(dir: &Path, home: &Path) -> Result<(Process, SocketAddr)> {
 
 /// Somebody who pays.
 #[derive(Clone, Debug)]
-struct Login {
-    account: String,
-    token: String,
+pub(super) struct Login {
+    pub(super) account: String,
+    pub(super) token: String,
+}
+
+/// What the keys of a customer's phone follow from.
+pub(super) fn seed(number: usize) -> [u8; 32] {
+    let mut seed = [7; 32];
+    seed[8..16].copy_from_slice(&(number as u64).to_le_bytes());
+    seed
+}
+
+/// That customer, at the bank with that status.
+pub(super) fn person(status: &Value, number: usize) -> Result<Person> {
+    let text = |name: &str| status[name].as_str().unwrap_or_default();
+    Ok(Person::of_seed(text("network").parse()?, text("sealing_key").parse()?, seed(number)))
 }
 
 /// Opens accounts until there are so many, with money on them, and logs their holders in.
-fn welcome(bank: &Client, people: SocketAddr, logins: &mut Vec<Login>, until: usize) -> Result<()> {
+pub(super) fn welcome(
+    bank: &Client,
+    people: SocketAddr,
+    logins: &mut Vec<Login>,
+    until: usize,
+) -> Result<()> {
     let status: Value = bank.get("/v1/status")?;
-    let text = |name: &str| status[name].as_str().unwrap_or_default().to_owned();
-    let (network, sealing) = (text("network").parse()?, text("sealing_key").parse()?);
     let new: Vec<usize> = (logins.len()..until).collect();
     let open = |number: usize, connection: &mut Connection| -> Result<Login> {
-        let mut seed = [7; 32];
-        seed[8..16].copy_from_slice(&(number as u64).to_le_bytes());
-        let person = Person::of_seed(network, sealing, seed);
+        let person = person(&status, number)?;
         let author = person.author.to_string();
         let opened = json!({ "name": format!("Customer {number}"), "currency": "INR" });
         let opened: Value = bank.post("/v1/accounts", &opened)?;
@@ -188,7 +203,7 @@ fn welcome(bank: &Client, people: SocketAddr, logins: &mut Vec<Login>, until: us
 }
 
 /// Has everybody pay the next one, in turn, until the time is over.
-fn pay(
+pub(super) fn pay(
     gateway: &Process,
     people: SocketAddr,
     logins: &[Login],
@@ -230,24 +245,36 @@ fn pay(
     ensure!(!sorted.is_empty(), "nothing was paid");
     let at = |percent: usize| sorted[(sorted.len() - 1) * percent / 100];
     let per_s = sorted.len() as u64 * 1_000 / elapsed;
-    Ok(Part { per_s, p50_us: at(50), p95_us: at(95), memory_percent: memory })
+    Ok(Part {
+        count: sorted.len() as u64,
+        per_s,
+        p50_us: at(50),
+        p95_us: at(95),
+        memory_percent: memory,
+    })
 }
 
 /// A connection that is kept: as little work as possible, since the gateway has the same processors.
-struct Connection {
+pub(super) struct Connection {
     reader: BufReader<TcpStream>,
     address: SocketAddr,
 }
 
 impl Connection {
-    fn open(address: SocketAddr) -> Result<Self> {
+    pub(super) fn open(address: SocketAddr) -> Result<Self> {
         let stream = TcpStream::connect(address)?;
         stream.set_nodelay(true)?;
         Ok(Self { reader: BufReader::new(stream), address })
     }
 
     /// The body of the answer to a request that is to succeed.
-    fn post(&mut self, path: &str, token: &str, key: &str, body: &str) -> Result<Vec<u8>> {
+    pub(super) fn post(
+        &mut self,
+        path: &str,
+        token: &str,
+        key: &str,
+        body: &str,
+    ) -> Result<Vec<u8>> {
         let request = format!(
             "POST {path} HTTP/1.1\r\nhost: {}\r\nauthorization: Bearer {token}\r\nidempotency-key: {key}\r\n\
              content-type: application/json\r\ncontent-length: {}\r\n\r\n{body}",

@@ -95,3 +95,18 @@ fn a_plot_needs_the_case_that_it_draws() {
     let output = Command::new(PROGRAM).args(["bench", "sync", "--only", "nothing"]).output();
     assert_eq!(output.unwrap().status.code(), Some(2));
 }
+
+/// More phones than a gateway tells everything, on real sockets. Only counts are judged at this size.
+#[test]
+#[ignore = "long: a bench"]
+fn a_crowd_stays_connected_and_everybody_hears_what_is_theirs() {
+    let args = ["bench", "crowd", "--json", "--quick", "--seconds", "1"];
+    let output = Command::new(PROGRAM).args(args).output().unwrap();
+    let progress = String::from_utf8_lossy(&output.stderr);
+    let report: Value = serde_json::from_slice(&output.stdout).expect(&progress);
+    assert_eq!(
+        (&report["ok"], report["expectations"].as_array().map(Vec::len)),
+        (&Value::Bool(true), Some(3)),
+        "{report}"
+    );
+}

@@ -1,6 +1,7 @@
 //! Passkeys in a real browser, with a device that shows a finger: a customer at the counter, and a member of staff at the desk.
 
 use crate::clerks::follow;
+use crate::phones::keep;
 use hundi_testnet::browser::{Driver, Window};
 use hundi_testnet::counter::{Counter, PHONE};
 use hundi_testnet::town::world::own_address;
@@ -27,6 +28,26 @@ fn add(window: &Window<'_>, link: &Value, choose: &str, keys: impl FnOnce(&Windo
     window.write(&format!("{form} input"), "Again").unwrap();
     window.press("Add a passkey").unwrap();
     window.sees("This device has a passkey already").unwrap();
+}
+
+/// What logs a program in.
+fn make_and_end_a_key(asha: &Window<'_>) {
+    asha.run("location.hash = '#/me'; window.confirm = () => true").unwrap();
+    follow(asha, "Keys for programs");
+    asha.write("#name", "Till <1>").unwrap();
+    asha.press("Make the key").unwrap();
+    asha.sees("it is shown only once").unwrap();
+    keep(asha, "key-secret");
+    let secret = asha.run("return document.querySelector('.secret').textContent").unwrap();
+    let asks = format!(
+        "return fetch('/v1/events', {{ headers: {{ authorization: 'Bearer ' + {secret} }} }}).then((it) => it.status)"
+    );
+    assert_eq!(asha.run(&asks).unwrap(), 200);
+    asha.press("Done").unwrap();
+    asha.sees("Works until").unwrap();
+    keep(asha, "keys");
+    asha.press("End").unwrap();
+    asha.until(|| Ok(asha.run(&asks)? == 401), "a key that has ended").unwrap();
 }
 
 #[test]
@@ -58,6 +79,7 @@ fn a_customer_and_a_clerk_log_in_by_a_finger() {
     asha.sees("Last used on").unwrap();
     asha.press("Remove").unwrap();
     asha.until(|| Ok(!asha.text()?.contains("My phone")), "no passkey").unwrap();
+    make_and_end_a_key(&asha);
 
     let member = json!({ "login": "meera", "name": "Meera Iyer", "role": "support" });
     let link: Value = bank.client().post("/v1/staff", &member).unwrap();

@@ -19,6 +19,7 @@ mod page;
 mod phones;
 mod postgres;
 mod power_cut;
+mod receiver;
 mod released;
 mod restored;
 mod seeds;

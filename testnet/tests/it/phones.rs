@@ -4,6 +4,7 @@
 mod dead_ends;
 mod groups;
 mod moments;
+mod notify;
 mod village;
 
 use crate::until;

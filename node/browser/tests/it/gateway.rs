@@ -104,7 +104,7 @@ impl Gateway {
                         link,
                         handshake_hash: hash.0,
                         initiator: false,
-                        kind: LinkKind::Mesh,
+                        kind: LinkKind::Bank,
                     }),
                     Some(Event::Message(bytes)) => Some(Input::Message { link, bytes }),
                     _ => None,

@@ -118,7 +118,7 @@ impl Engine {
 
     fn take_from(&mut self, step: &mut Step<'_>, id: LinkId, item: &[u8]) {
         let published = self.take(step, item, Source::Link(id));
-        self.links.judge(step, id, published);
+        self.links.judge(step, self.relay.replica(), id, published);
     }
 
     pub(super) fn take_offer(
@@ -137,7 +137,7 @@ impl Engine {
             }
             _ => Published::Invalid,
         };
-        self.links.judge(step, id, published);
+        self.links.judge(step, self.relay.replica(), id, published);
         published
     }
 }

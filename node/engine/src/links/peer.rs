@@ -24,7 +24,7 @@ pub struct Peer {
 }
 
 impl Links {
-    /// The peers, by link.
+    /// The peers, by link; a crowd behind the others.
     pub(crate) fn peers(&self, replica: &Replica) -> Vec<Peer> {
         let peer = |(id, link): (&LinkId, &Link)| Peer {
             link: *id,
@@ -34,6 +34,6 @@ impl Links {
             syncing: link.session.is_some(),
             told: link.telling.answered,
         };
-        self.links.iter().map(peer).collect()
+        self.links.all().map(peer).collect()
     }
 }

@@ -27,12 +27,16 @@ struct Place {
 }
 
 impl Links {
+    /// The certified key of a peer, unless that is frozen or has contradicted itself.
+    pub(super) fn honest_peer(&self, replica: &Replica, id: LinkId) -> Option<AuthorId> {
+        self.proven_peer(replica, id).filter(|it| !replica.is_frozen(it) && !replica.is_proven(it))
+    }
+
     /// The link whose place a newcomer gets.
     pub(super) fn gives_way(&self, replica: &Replica) -> Option<LinkId> {
-        let honest = |author: &AuthorId| !replica.is_frozen(author) && !replica.is_proven(author);
-        let places = self.links.iter().map(|(id, link)| Place {
+        let places = self.links.front.iter().map(|(id, link)| Place {
             link: *id,
-            author: self.proven_peer(replica, *id).filter(honest),
+            author: self.honest_peer(replica, *id),
             chosen: link.initiator || link.kind == LinkKind::Payment,
             useful: link.useful,
         });

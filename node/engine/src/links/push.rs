@@ -1,6 +1,6 @@
 //! Items that are sent unasked: what is new to everybody, and own ones that no session carries.
 
-use super::Links;
+use super::{Link, Links};
 use crate::input::{LinkId, LinkKind, Source};
 use crate::limits::OWN_PUSHES_MAX;
 use crate::output::{Output, Payload};
@@ -20,17 +20,20 @@ impl Links {
         is_own: bool,
         source: Source,
     ) {
-        if source != Source::Gossip && self.links.values().any(|link| link.kind == LinkKind::Gossip)
+        if source != Source::Gossip
+            && self.links.front.values().any(|link| link.kind == LinkKind::Gossip)
         {
             step.say(Output::Publish { after: 0, key });
         }
         if source == Source::Offered {
             return;
         }
-        let others = self.links.iter().filter(|(id, _)| source.link() != Some(**id));
         // What the pages at a box get, its post office says.
-        let targets = others.filter(|(_, link)| link.kind == LinkKind::Mesh || link.is_box());
-        let targets = targets.map(|(id, _)| *id);
+        let hears =
+            |link: &Link| matches!(link.kind, LinkKind::Mesh | LinkKind::Bank) || link.is_box();
+        let targets = self.links.front.iter().filter(|(_, link)| hears(link)).map(|(id, _)| *id);
+        let targets =
+            targets.chain(self.links.concerned(&key)).filter(|id| source.link() != Some(*id));
         for link in targets.collect::<Vec<LinkId>>() {
             self.send_item(step, replica, link, key, is_own);
         }
@@ -90,7 +93,7 @@ impl Links {
 
     /// Records decide anew what a core admits of this author: what was pushed is pushed once more.
     pub(crate) fn push_again(&mut self, author: &AuthorId) {
-        for link in self.links.values_mut() {
+        for link in self.links.front.values_mut() {
             link.pushed.retain(|key| key.author() != Some(*author));
         }
     }

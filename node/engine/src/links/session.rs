@@ -11,7 +11,9 @@ use crate::step::Step;
 use alloc::vec::Vec;
 use hundi_ledger::replica::Replica;
 use hundi_ledger::replica::range::Range;
-use hundi_ledger::sync::{Config as SyncConfig, Out, Session, SyncError, TAG_ITEM};
+use hundi_ledger::sync::{
+    CACHE_OFFERED_MAX, Config as SyncConfig, Out, Session, SyncError, TAG_ITEM,
+};
 
 impl Links {
     /// Begins a session on a link, if that is on this side to do.
@@ -41,6 +43,7 @@ impl Links {
             None => STRANGER_SCANS_PER_MINUTE,
         };
         let (core, value) = (replica.core_len() as u64, value(replica));
+        let is_in_front = self.links.front.contains_key(&id);
         let Some(link) = self.links.get_mut(&id) else { return Vec::new() };
         link.end_session();
         link.telling.begins();
@@ -49,10 +52,13 @@ impl Links {
             self.schedule(step, id); // It has had its share for now.
             return Vec::new();
         }
-        link.offered.retain(|key| replica.is_cached(key));
+        // A box has the whole village's receipts, and a large bank more than a phone could ever look through.
+        let is_much = !is_in_front || replica.cached_len() > CACHE_OFFERED_MAX;
+        let offers = !(link.is_page() || link.kind == LinkKind::Bank && is_much);
+        link.offered.retain(|key| offers && replica.is_cached(key));
         // Equal cores say nothing about the cache: what this link has not been offered is a
         // reason to talk all the same.
-        let force = force || !link.is_page() && link.offered.len() < replica.cached_len();
+        let force = force || offers && link.offered.len() < replica.cached_len();
         let force = force || link.telling.is_unanswered();
         let config = SyncConfig {
             own: self.own.into_iter().collect(),
@@ -71,8 +77,7 @@ impl Links {
         };
         let hash = &link.handshake_hash;
         let (mut session, outs) = Session::open(link.initiator, hash, replica, step, config);
-        if link.is_page() {
-            // It has the whole village's receipts.
+        if !offers {
             session.offer_no_cache();
         }
         link.session = Some(session);
@@ -163,7 +168,7 @@ impl Links {
     /// The links on which a session is due now.
     pub(crate) fn take_due(&mut self, now_ms: u64) -> Vec<LinkId> {
         let due = |link: &Link| link.opens_sessions() && link.due_ms() <= now_ms;
-        let links = self.links.iter_mut().filter(|(_, link)| due(link));
+        let links = self.links.front.iter_mut().filter(|(_, link)| due(link));
         let heard = links.map(|(id, link)| {
             link.heard_ms = now_ms;
             *id
@@ -173,12 +178,12 @@ impl Links {
 
     /// When the next session is due.
     pub(crate) fn due_ms(&self) -> Option<u64> {
-        self.links.values().filter(|link| link.opens_sessions()).map(Link::due_ms).min()
+        self.links.front.values().filter(|link| link.opens_sessions()).map(Link::due_ms).min()
     }
 
     /// Nothing is said any more.
     pub(crate) fn end_sessions(&mut self) {
-        self.links.values_mut().for_each(Link::end_session);
+        self.links.front.values_mut().for_each(Link::end_session);
     }
 }
 

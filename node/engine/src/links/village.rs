@@ -47,11 +47,11 @@ impl Links {
     pub(crate) fn boxes(&self) -> Vec<LinkId> {
         let is_known =
             |link: &Link| link.is_box() && link.proven.is_some() && link.in_sync.is_some();
-        self.links.iter().filter(|(_, link)| is_known(link)).map(|(id, _)| *id).collect()
+        self.links.front.iter().filter(|(_, link)| is_known(link)).map(|(id, _)| *id).collect()
     }
 
     pub(crate) fn pages(&self, replica: &Replica) -> impl Iterator<Item = Page> {
-        self.links.iter().filter(|(_, link)| link.is_page()).filter_map(|(id, link)| {
+        self.links.front.iter().filter(|(_, link)| link.is_page()).filter_map(|(id, link)| {
             let author = self.proven_peer(replica, *id)?;
             Some(Page { link: *id, author, is_met: link.in_sync.is_some() })
         })
@@ -59,7 +59,7 @@ impl Links {
 
     /// The devices around that are no pages: other boxes, and whoever runs `hundi`.
     pub(crate) fn neighbours(&self) -> impl Iterator<Item = AuthorId> {
-        self.links.values().filter(|link| !link.is_page()).filter_map(|link| link.proven)
+        self.links.front.values().filter(|link| !link.is_page()).filter_map(|link| link.proven)
     }
 
     /// Offers them somebody else's payment. For a stranger it counts as any entry does.
@@ -70,7 +70,8 @@ impl Links {
         from: LinkId,
         offer: &Message,
     ) {
-        let others = self.links.iter_mut().filter(|(id, link)| **id != from && !link.is_page());
+        let others =
+            self.links.front.iter_mut().filter(|(id, link)| **id != from && !link.is_page());
         let allowed = others.filter_map(|(id, link)| {
             let may = replica.is_certified(&link.proven?) || link.stranger_items.spend(step.now_ms);
             may.then_some(*id)
@@ -82,8 +83,7 @@ impl Links {
 
     /// Whether a page gets a parcel now: its bank vouches for it, and it has not just had one.
     pub(crate) fn may_carry(&mut self, now_ms: u64, replica: &Replica, id: LinkId) -> bool {
-        let is_barred = |author: &AuthorId| replica.is_frozen(author) || replica.is_proven(author);
-        let is_vouched = self.proven_peer(replica, id).is_some_and(|author| !is_barred(&author));
+        let is_vouched = self.honest_peer(replica, id).is_some();
         let Some(link) = self.links.get_mut(&id).filter(|_| is_vouched) else { return false };
         let is_due = link.parcel_ms.is_none_or(|last| last.abs_diff(now_ms) >= PARCEL_EVERY_MS);
         if is_due {

@@ -6,6 +6,7 @@ mod bank;
 mod carried;
 mod chaos;
 mod cheats;
+mod crowd;
 mod device;
 mod durability;
 mod evidence;

@@ -28,6 +28,8 @@ pub enum Over {
     Gossip,
     Payment,
     Post,
+    /// A page, first, with its bank.
+    Bank,
 }
 
 struct Wire {
@@ -141,7 +143,7 @@ impl World {
         self.add_relay_with(Config { intake: true, ..Config::default() })
     }
 
-    fn add_relay_with(&mut self, config: Config) -> usize {
+    pub fn add_relay_with(&mut self, config: Config) -> usize {
         let device = self.add_with(None, config, Store::default());
         self.publish(device, vec![self.bank.certificate()]);
         device
@@ -215,7 +217,8 @@ impl World {
         let handshake_hash = *blake3::hash(&number.to_le_bytes()).as_bytes();
         for (device, initiator) in [(a, true), (b, false)] {
             let kind = match over {
-                Over::Link => LinkKind::Mesh,
+                Over::Bank if !initiator => LinkKind::Bank,
+                Over::Link | Over::Bank => LinkKind::Mesh,
                 Over::Gossip => LinkKind::Gossip,
                 Over::Payment => LinkKind::Payment,
                 Over::Post => LinkKind::Post,

@@ -97,7 +97,7 @@ async fn ask_now(
         expires: expires(made, body.expires_s),
         state: "open".to_owned(),
     };
-    let (asked, told) = (request.clone(), notice(app, &request, "created"));
+    let (asked, told) = (request.clone(), notice(app, id, &[payer, *payee], "created"));
     let kept = app.registered(move |register| {
         counter::ask(register, &request, &told)?;
         Ok(counter::request(register, &id)?.unwrap_or(request))
@@ -150,6 +150,9 @@ async fn list(Call { app, by: me, .. }: Call, window: Window) -> Result<Requests
 }
 
 async fn show(Call { app, by: me, at: id, .. }: Call) -> Result<Request, Problem> {
+    if let Some(share) = share(&id)? {
+        return shares::as_request(&app, &me, share).await;
+    }
     let side = |it: &Held| if is_own(&me, &it.payer.to_string()) { it.payer } else { it.payee };
     let (request, _) = own(&app, &me, &id, side).await?;
     render(&app, &me, request).await
@@ -304,18 +307,18 @@ async fn answer(
 }
 
 async fn keep_answer(app: &Service, request: &Held, word: &'static str) -> Result<(), Problem> {
-    let (id, told) = (request.id, notice(app, request, word));
+    let (id, told) = (request.id, notice(app, request.id, &[request.payer, request.payee], word));
     app.registered(move |register| counter::answer(register, &id, word, &told)).await?;
     app.monitor.happened.notify_one();
     Ok(())
 }
 
-/// What both sides hear of it.
-fn notice(app: &Service, request: &Held, word: &str) -> Notice {
+/// What its sides hear of a request.
+pub(super) fn notice(app: &Service, id: [u8; 16], sides: &[CustomerId], word: &str) -> Notice {
     Notice {
         kind: format!("request.{word}"),
-        id: CustomerId(request.id).to_string(),
-        accounts: vec![request.payer.to_string(), request.payee.to_string()],
+        id: CustomerId(id).to_string(),
+        accounts: sides.iter().map(CustomerId::to_string).collect(),
         made: micros(),
         after: app.monitor.events(),
     }

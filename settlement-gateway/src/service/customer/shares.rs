@@ -3,7 +3,7 @@
 
 use super::Who::Anybody;
 use super::payments::{check_open, entries, is_own, is_shop};
-use super::requests::{expires, over};
+use super::requests::{expires, notice, over};
 use super::{Call, Command, Customer, payees};
 use crate::clock::now;
 use crate::problem::Problem;
@@ -67,7 +67,12 @@ async fn open(Call { app, by: me, .. }: Call, body: OpenHold) -> Result<Told, Pr
     let often = || Problem::conflict("this was asked for too often: begin a new bill");
     let hold = draft(&app, &me, (reference, next.ok_or_else(often)?), &body).await?;
     let pot = hold.pot();
-    app.registered(move |register| holds::open(register, &hold)).await?;
+    let asked = |(number, it): (usize, &Share)| {
+        notice(&app, pot.share(number), &[CustomerId(it.account)], "created")
+    };
+    let asked: Vec<_> = hold.moving().enumerate().map(asked).collect();
+    app.registered(move |register| holds::open(register, &hold, &asked)).await?;
+    app.monitor.happened.notify_one();
     told(&app, &me, &find(&app, pot).await?).await
 }
 
@@ -220,6 +225,16 @@ async fn own(
         is_own(me, &CustomerId(share.account).to_string()).then_some((hold, share))
     });
     found.ok_or_else(|| Problem::not_found("there is no such request").because("no-request"))
+}
+
+/// A share of the customer's, as a request.
+pub(super) async fn as_request(
+    app: &Service,
+    me: &Customer,
+    (pot, number): (Pot, usize),
+) -> Result<Request, Problem> {
+    own(app, me, (pot, number)).await?;
+    request(app, &find(app, pot).await?, number).await?.ok_or_else(missing)
 }
 
 /// Pays a share in: once, however often it is accepted.

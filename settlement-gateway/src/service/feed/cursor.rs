@@ -40,7 +40,7 @@ impl Cursor {
     }
 
     /// The number of the journal's last event until there.
-    pub(super) fn journal(self) -> u64 {
+    pub(crate) fn journal(self) -> u64 {
         self.sequence / PLACES
     }
 

@@ -7,11 +7,11 @@ use crate::problem::Problem;
 use crate::service::Service;
 use crate::wire::events::Event;
 use hundi_journal::account::CustomerId;
-use hundi_node::serve::open_files;
+use hundi_node::serve::{open_files, socket_place};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, SemaphorePermit};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
@@ -23,7 +23,7 @@ const LOOK_EVERY: Duration = Duration::from_secs(1);
 const WAITING_MAX: usize = 256;
 /// Followers of one account: every till of a large shop.
 const OF_ACCOUNT_MAX: usize = 100;
-/// Of the files that a gateway may open, one of so many is for followers.
+/// Of the files that a gateway may open, one of so many is for followers at most: phones find a place, too.
 const FILES_PART: u64 = 2;
 
 /// All of them.
@@ -109,6 +109,7 @@ pub(crate) struct Follower {
     is_behind: bool,
     /// Whoever begins now has no cursor to come back with yet.
     first: Option<Event>,
+    _place: SemaphorePermit<'static>,
 }
 
 impl Follower {
@@ -120,9 +121,9 @@ impl Follower {
     ) -> Result<Self, Problem> {
         let (head, inbox) = (head(&app).await?, Arc::new(Inbox::default()));
         let mut all = locked(&app.feed.followers.all);
-        if all.count >= open_files() / FILES_PART {
-            return Err(Problem::unavailable("many are connected: try again in a minute"));
-        }
+        let place = socket_place().filter(|_| all.count < open_files() / FILES_PART);
+        let _place = place
+            .ok_or_else(|| Problem::unavailable("many are connected: try again in a minute"))?;
         let is_full = |it: &CustomerId| {
             all.inboxes.get(&Some(*it)).is_some_and(|it| it.len() >= OF_ACCOUNT_MAX)
         };
@@ -139,7 +140,7 @@ impl Follower {
         let first =
             (after == After::Now).then(|| head.event("socket.opened", String::new(), head.at));
         let after = if after == After::Now { After::Cursor(head) } else { after };
-        Ok(Self { app, wanted, after, inbox, is_behind: false, first })
+        Ok(Self { app, wanted, after, inbox, is_behind: false, first, _place })
     }
 
     /// The next events, when there are some. Nothing is lost if nobody waits for the end of it.

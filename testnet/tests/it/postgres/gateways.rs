@@ -290,6 +290,31 @@ fn two_gateways_one_order() {
     assert_eq!(events(1).to_string().matches("request.created").count(), 1);
 }
 
+#[test]
+fn a_webhook_goes_on_at_the_other_gateway_when_one_is_killed_while_it_posts() {
+    let (bank, receiver) = (Bank::found(), crate::receiver::Receiver::start());
+    for name in NAMES {
+        let settings =
+            fs::OpenOptions::new().append(true).open(bank.dir(name).join("gateway.toml"));
+        settings.unwrap().write_all(b"webhook_networks = [\"127.0.0.1/32\"]\n").unwrap();
+    }
+    let a = bank.start("a");
+    let _made: Value = a.client().post("/v1/webhooks", &json!({ "url": receiver.url })).unwrap();
+    enrol(a.client(), 1);
+    let (first, _unanswered) = (receiver.next().take(), receiver.next());
+    let b = bank.start("b");
+    a.kill().unwrap();
+    enrol(b.client(), 2);
+    let feed: Value = b.client().get("/v1/events").unwrap();
+    let mut got: Vec<Value> = vec![serde_json::from_slice(&first).unwrap()];
+    // What comes twice is known by its cursor, as all of it is the same.
+    while got.len() < feed["events"].as_array().unwrap().len() {
+        let event = serde_json::from_slice(&receiver.next().take()).unwrap();
+        got.extend(Some(event).filter(|it| !got.contains(it)));
+    }
+    assert_eq!(json!(got), feed["events"]);
+}
+
 /// Whoever looks whether a device is to get a grant, at whichever gateway, finds the books as they are.
 #[test]
 fn a_limit_is_granted_once_though_two_gateways_look() {

@@ -1,0 +1,108 @@
+//! The crowd: a gateway holds far more phones than it could tell everything. Those that came or brought news last stand in front,
+//! and are served as any link is. The others stay connected and go on with their sessions, but are pushed only what concerns them.
+//! Their bank tells them what they were paid. So a payment costs the same however many there are.
+
+use super::{Link, Links};
+use crate::input::{LinkId, LinkKind};
+use crate::limits::CROWD_STRANGERS_MAX;
+use crate::output::{CloseReason, Output};
+use crate::step::Step;
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::vec::Vec;
+use hundi_ledger::id::AuthorId;
+use hundi_ledger::replica::{Key, Replica};
+
+/// All links of a node.
+#[derive(Default)]
+pub(super) struct Served {
+    /// All of them, but at a gateway with many phones.
+    pub(super) front: BTreeMap<LinkId, Link>,
+    crowd: BTreeMap<LinkId, Link>,
+    /// Whose keys were proved in the crowd.
+    keys: BTreeSet<(AuthorId, LinkId)>,
+    /// Who of the crowd goes first: it has no certified key, or a newer link.
+    strangers: BTreeSet<LinkId>,
+}
+
+impl Served {
+    pub(super) fn len(&self) -> usize {
+        self.front.len() + self.crowd.len()
+    }
+
+    pub(super) fn get(&self, id: &LinkId) -> Option<&Link> {
+        self.front.get(id).or_else(|| self.crowd.get(id))
+    }
+
+    pub(super) fn get_mut(&mut self, id: &LinkId) -> Option<&mut Link> {
+        self.front.get_mut(id).or_else(|| self.crowd.get_mut(id))
+    }
+
+    pub(super) fn all(&self) -> impl Iterator<Item = (&LinkId, &Link)> {
+        self.front.iter().chain(&self.crowd)
+    }
+
+    pub(super) fn remove(&mut self, id: &LinkId) -> Option<Link> {
+        let link = self.front.remove(id).or_else(|| self.crowd.remove(id))?;
+        self.strangers.remove(id);
+        if let Some(author) = link.proven {
+            self.keys.remove(&(author, *id));
+        }
+        Some(link)
+    }
+
+    /// Who of the crowd is to hear of an item at once.
+    pub(super) fn concerned(&self, key: &Key) -> Vec<LinkId> {
+        match key {
+            Key::Certificate(..) | Key::Bulletin(_) | Key::Freeze(_) | Key::Proof(_) => {
+                self.crowd.keys().copied().collect()
+            }
+            Key::Grant(author, _) | Key::Checkpoint(author) => self.of(*author).collect(),
+            Key::Receipt(..) | Key::Entry(..) => Vec::new(),
+        }
+    }
+
+    fn of(&self, author: AuthorId) -> impl Iterator<Item = LinkId> {
+        self.keys.range((author, LinkId(0))..=(author, LinkId(u64::MAX))).map(|(_, id)| *id)
+    }
+}
+
+impl Links {
+    /// Has the phone step back into the crowd that was of no use for longest, and one of a full crowd go. False if no phone is in front.
+    pub(super) fn step_back(&mut self, step: &mut Step<'_>, replica: &Replica) -> bool {
+        let phones = self.links.front.iter().filter(|(_, link)| link.kind == LinkKind::Bank);
+        let last = phones.min_by_key(|(_, link)| link.useful).map(|(id, _)| *id);
+        let Some(id) = last.filter(|_| self.crowd_max > 0) else { return false };
+        let is_stranger = self.honest_peer(replica, id).is_none();
+        let served = &mut self.links;
+        let Some(mut link) = served.front.remove(&id) else { return false };
+        link.offered.clear();
+        served.strangers.extend(is_stranger.then_some(id));
+        if let Some(author) = link.proven {
+            let before: Vec<LinkId> = served.of(author).collect();
+            served.strangers.extend(before);
+            served.keys.insert((author, id));
+        }
+        served.crowd.insert(id, link);
+        if (served.crowd.len() > self.crowd_max || served.strangers.len() > CROWD_STRANGERS_MAX)
+            && let Some(&gone) = served.strangers.first().or_else(|| served.crowd.keys().next())
+        {
+            served.remove(&gone);
+            step.say(Output::CloseLink { link: gone, reason: CloseReason::TooManyLinks });
+        }
+        true
+    }
+
+    /// Puts back a link that was taken out. One of the crowd changes places with whoever in front was of use less lately.
+    pub(super) fn put_in_front(
+        &mut self,
+        step: &mut Step<'_>,
+        replica: &Replica,
+        id: LinkId,
+        link: Link,
+    ) {
+        self.links.front.insert(id, link);
+        if self.links.front.len() > self.links_max {
+            self.step_back(step, replica);
+        }
+    }
+}

@@ -1,0 +1,80 @@
+//! A gateway with more phones than it tells everything.
+
+use crate::bank::author;
+use crate::world::{Over, World};
+use hundi_engine::limits::CROWD_STRANGERS_MAX;
+use hundi_engine::{Config, Input, LinkId, LinkKind};
+use hundi_ledger::record::checkpoint::Outcome;
+
+const FRONT: usize = 2;
+
+/// A gateway, and so many phones that have come one after the other: the first one has the seed 1.
+fn crowded(phones: u8, crowd: usize) -> (World, usize, Vec<usize>) {
+    let mut world = World::new();
+    let gateway =
+        world.add_relay_with(Config { intake: true, links: FRONT, crowd, ..Config::default() });
+    let come = |seed| {
+        world.publish(gateway, world.records(seed, 10_000));
+        let phone = world.add_as(seed, 10_000, Config { scope_bits: 64, ..Config::default() });
+        world.connect(phone, gateway, Over::Bank);
+        world.run();
+        phone
+    };
+    let phones = (1..=phones).map(come).collect();
+    (world, gateway, phones)
+}
+
+fn connected(world: &World, gateway: usize) -> Vec<u8> {
+    let peers = world.devices[gateway].engine.peers();
+    (1..=u8::MAX).filter(|seed| peers.iter().any(|it| it.author == Some(author(*seed)))).collect()
+}
+
+#[test]
+fn a_payment_costs_the_same_however_many_are_connected() {
+    let sent = [4, 40].map(|count| {
+        let (mut world, gateway, phones) = crowded(count, 100);
+        assert_eq!(connected(&world, gateway).len(), usize::from(count));
+        let before = world.devices[gateway].sends;
+        let id = world.pay_at_stall(phones[0], phones[1], 100);
+        assert!(world.told(gateway).contains(&id));
+        world.devices[gateway].sends - before
+    });
+    assert_eq!(sent[0], sent[1]);
+}
+
+#[test]
+fn whoever_stands_in_the_crowd_hears_at_once_what_concerns_it() {
+    let (mut world, gateway, phones) = crowded(8, 100);
+    let id = world.pay_at_stall(phones[0], phones[1], 100);
+    // Others pay after it, so that it is in the crowd again.
+    world.pay_at_stall(phones[4], phones[5], 100);
+    world.pay_at_stall(phones[6], phones[7], 100);
+    world.decide(gateway, 1, id, Outcome::Settled);
+    world.publish(gateway, vec![world.bank.freeze(author(3))]);
+    world.run();
+    assert_eq!(world.word(phones[0], &id), "settled");
+    assert!(world.devices[phones[2]].engine.replica().is_frozen(&author(3)));
+}
+
+#[test]
+fn strangers_go_first_and_then_who_came_first() {
+    let stranger = |world: &mut World, gateway, number| {
+        let (link, kind) = (LinkId(1_000_000 + number), LinkKind::Bank);
+        world.input(
+            gateway,
+            Input::LinkUp { link, handshake_hash: [1; 32], initiator: false, kind },
+        );
+    };
+    let (mut world, gateway, _) = crowded(6, 3);
+    assert_eq!(connected(&world, gateway), [2, 3, 4, 5, 6]);
+    (0..50).for_each(|number| stranger(&mut world, gateway, number));
+    assert_eq!(
+        connected(&world, gateway),
+        [4, 5, 6],
+        "they take the places in front, and no others"
+    );
+
+    let (mut world, gateway, _) = crowded(6, 10_000);
+    (0..2 * CROWD_STRANGERS_MAX as u64).for_each(|number| stranger(&mut world, gateway, number));
+    assert_eq!(world.devices[gateway].engine.peers().len(), 6 + FRONT + CROWD_STRANGERS_MAX);
+}

@@ -1,0 +1,157 @@
+//! `events --follow` feeds the real servers of RabbitMQ and NATS by `docs/to-broker.py`, and each is killed in between.
+//! `testnet/test.sh --strict` installs them, and their clients for Python.
+
+use crate::command_line::{self, Process, command, connect};
+use crate::events::{all, text};
+use crate::gateway::open;
+use hundi_transports::conformance::PATIENCE;
+use std::os::unix::process::CommandExt;
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/to-broker.py");
+const CLIENTS: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/../tools/broker-clients");
+
+/// Make the queue or stream if there is none, and print what it has.
+const RABBITMQ: &str = "import sys, pika
+channel = pika.BlockingConnection(pika.URLParameters(sys.argv[1])).channel()
+for _ in range(channel.queue_declare('hundi', durable=True).method.message_count):
+    print(channel.basic_get('hundi')[2].decode())";
+const NATS: &str = "import sys, asyncio, nats
+async def main():
+    stream = (await nats.connect(sys.argv[1], reconnect_time_wait=0.1)).jetstream(timeout=600)
+    for at in range((await stream.add_stream(name='hundi')).state.messages):
+        print((await stream.get_msg('hundi', at + 1)).data.decode())
+asyncio.run(main())";
+
+/// A server, which is killed with all that it has started.
+struct Server(Process);
+
+impl Server {
+    fn start(command: &mut Command) -> Self {
+        Self(Process(
+            command
+                .process_group(0)
+                .stdin(Stdio::null())
+                .stdout(Stdio::null())
+                .stderr(Stdio::null())
+                .spawn()
+                .unwrap(),
+        ))
+    }
+}
+
+impl Drop for Server {
+    fn drop(&mut self) {
+        let group = rustix::process::Pid::from_child(&self.0.0);
+        let _gone = rustix::process::kill_process_group(group, rustix::process::Signal::KILL);
+    }
+}
+
+fn free_ports<const N: usize>() -> [String; N] {
+    std::array::from_fn(|_| command_line::unused().replace("127.0.0.1:", ""))
+}
+
+fn until<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
+    let begun = Instant::now();
+    loop {
+        if let Some(found) = look() {
+            return found;
+        }
+        assert!(begun.elapsed() < PATIENCE, "never: {what}");
+        std::thread::sleep(Duration::from_millis(200));
+    }
+}
+
+fn nothing_is_lost(scratch: &Path, url: &str, client: &str, start: impl Fn() -> Server) {
+    let ask = || {
+        let said = Command::new("python3")
+            .args(["-c", client, url])
+            .env("PYTHONPATH", CLIENTS)
+            .output()
+            .unwrap();
+        said.status.success().then(|| String::from_utf8(said.stdout).unwrap())
+    };
+    let (server, dir, cursor) = (start(), scratch.join("bank"), scratch.join("cursor"));
+    command_line::init(&dir);
+    let _gateway = Process::start(&dir);
+    let bank = connect(&dir);
+    let [(mut payer, _), (payee, _)] =
+        [11, 12].map(|seed| open(&bank, "Ravi", seed, 10_000, 5_000));
+    let mut pay = || bank.submit(&(0..100).map(|_| payer.pay(&payee, 1).item).collect::<Vec<_>>());
+    until("the broker answers", ask);
+    let pipe = format!("python3 '{SCRIPT}' {url} hundi");
+    let mut follower = command(
+        &dir,
+        &["events", "--follow", "--cursor", cursor.to_str().unwrap(), "--pipe", &pipe],
+    );
+    let _follower =
+        Process(follower.env("PYTHONPATH", CLIENTS).stderr(Stdio::null()).spawn().unwrap());
+    let sequence = |cursor: &str| cursor.split('-').next().unwrap().parse::<u64>().unwrap();
+    let has_all = || {
+        let events = all(&bank, "0", 1_000);
+        let last = sequence(text(&events[events.len() - 1]["cursor"]));
+        until("all is handed on", || {
+            std::fs::read_to_string(&cursor).ok().filter(|it| sequence(it) >= last)
+        });
+        events
+    };
+    // It dies with what it has just confirmed, and more comes while it is dead.
+    pay();
+    has_all();
+    pay();
+    drop(server);
+    pay();
+    let _server = start();
+    let events = has_all();
+    let mut got = Vec::new();
+    for line in until("the broker is read", ask).lines() {
+        let event: serde_json::Value = serde_json::from_str(line).unwrap();
+        if !got.contains(&event) {
+            got.push(event);
+        }
+    }
+    assert!(events.len() > 300 && got.starts_with(&events), "{} of {}", got.len(), events.len());
+}
+
+#[test]
+#[ignore = "long: a real broker"]
+fn nats_gets_every_event_though_it_is_killed() {
+    let (dir, [port]) = (tempfile::tempdir().unwrap(), free_ports());
+    let args = ["-a", "127.0.0.1", "-p", &port, "-js", "-sd"];
+    let start = || Server::start(Command::new("/usr/sbin/nats-server").args(args).arg(dir.path()));
+    nothing_is_lost(dir.path(), &format!("nats://127.0.0.1:{port}"), NATS, start);
+}
+
+#[test]
+#[ignore = "long: a real broker"]
+fn rabbitmq_gets_every_event_though_it_is_killed() {
+    let (dir, [port, of_erlang, of_names]) = (tempfile::tempdir().unwrap(), free_ports());
+    let _names =
+        Server::start(Command::new("epmd").args(["-address", "127.0.0.1", "-port", &of_names]));
+    let start = || {
+        let mut server = Command::new("/usr/lib/rabbitmq/bin/rabbitmq-server");
+        server
+            .env("HOME", dir.path())
+            .env("ERL_EPMD_PORT", &of_names)
+            .env("ERL_EPMD_ADDRESS", "127.0.0.1");
+        for name in
+            ["MNESIA_BASE", "LOG_BASE", "ENABLED_PLUGINS_FILE", "CONFIG_FILE", "CONF_ENV_FILE"]
+        {
+            server.env(format!("RABBITMQ_{name}"), dir.path().join(name));
+        }
+        let erlang = "+S 1 +sbwt none -kernel inet_dist_use_interface {127,0,0,1}";
+        let settings = [
+            ("NODENAME", "hundi@localhost"),
+            ("NODE_IP_ADDRESS", "127.0.0.1"),
+            ("NODE_PORT", &port),
+            ("DIST_PORT", &of_erlang),
+            ("SERVER_ADDITIONAL_ERL_ARGS", erlang),
+        ];
+        Server::start(
+            server.envs(settings.map(|(name, value)| (format!("RABBITMQ_{name}"), value))),
+        )
+    };
+    nothing_is_lost(dir.path(), &format!("amqp://127.0.0.1:{port}"), RABBITMQ, start);
+}

@@ -1,0 +1,323 @@
+//! What it costs a gateway that many listen: followers of their accounts, phones that keep their links, and a reader of the whole
+//! feed who does not read. Each figure stands beside the same one without them.
+
+mod phones;
+
+use super::counter::{Connection, Login, hundredths, open, pay, person, thousandths, welcome};
+use crate::town::expect::Expectations;
+use crate::town::process::{Process, check_interrupted};
+use crate::town::progress::Progress;
+use crate::town::report::Report;
+use anyhow::{Context, Result, ensure};
+use clap::Args;
+use futures::StreamExt;
+use hundi_node::home::Home;
+use phones::Phones;
+use serde_json::{Value, json};
+use std::net::{SocketAddr, TcpStream};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::thread;
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use tokio::runtime::Runtime;
+use tokio::task::JoinSet;
+use tokio_tungstenite::tungstenite::client::IntoClientRequest;
+use tokio_tungstenite::tungstenite::handshake::client::Request;
+use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
+use tokio_tungstenite::tungstenite::{self, Message};
+
+/// Phones, followers, and events that the slow reader falls behind; and the same where everything is small.
+const MANY: [usize; 3] = [10_000, 1_000, 1_000_000];
+const QUICK: [usize; 3] = [400, 20, 500];
+/// Payments of which one is answered after the other.
+const SINGLY: usize = 300;
+/// Payments by phone, of which each is waited for at its payee.
+const TOLD: usize = 3;
+/// Between two questions of all open wallets together, at the pace that the gateway asks of them.
+const ASK_EVERY: Duration = Duration::from_micros(2_500);
+/// Percent of what it is without them: as much as two runs differ.
+const SLOWER_PERCENT: u64 = 130;
+const PHONE_KB: u64 = 64;
+
+/// Options of the bench.
+#[derive(Clone, Copy, Debug, Args)]
+pub struct CrowdArgs {
+    /// Seconds that each part pays for.
+    #[arg(long, value_name = "N", default_value_t = 15, value_parser = clap::value_parser!(u64).range(1..=3_600))]
+    pub seconds: u64,
+    /// Few of everybody: shows that it works.
+    #[arg(long)]
+    pub quick: bool,
+    /// Print exactly one JSON object on standard output instead of the table.
+    #[arg(long)]
+    pub json: bool,
+}
+
+/// A bank whose customers have all logged in.
+struct Bench {
+    gateway: Process,
+    people: SocketAddr,
+    logins: Vec<Login>,
+    lasts: Duration,
+    runtime: Runtime,
+    facts: serde_json::Map<String, Value>,
+    expectations: Expectations,
+    /// Whether times and memory are judged.
+    is_whole: bool,
+}
+
+/// Measures.
+///
+/// # Errors
+/// When the gateway does not do its part, or a person interrupts.
+pub fn run(args: &CrowdArgs) -> Result<Report> {
+    let [phones, followers, events] = if args.quick { QUICK } else { MANY };
+    let files = hundi_node::serve::open_files();
+    ensure!(
+        files >= 2 * phones as u64,
+        "a process may open {files} files here: allow {} with `ulimit -n`",
+        2 * phones
+    );
+    let (progress, dir) = (Progress::new(Instant::now()), tempfile::tempdir()?);
+    let (gateway, people) = open(dir.path(), &dir.path().join("bank"))?;
+    let mut logins = Vec::new();
+    welcome(gateway.client(), people, &mut logins, phones + 1)?;
+    let (lasts, runtime) = (Duration::from_secs(args.seconds), Runtime::new()?);
+    let (facts, expectations) = Default::default();
+    let mut bench = Bench {
+        gateway,
+        people,
+        logins,
+        lasts,
+        runtime,
+        facts,
+        expectations,
+        is_whole: !args.quick,
+    };
+    bench.phones(phones)?;
+    bench.followers(followers)?;
+    bench.slow_reader(events as u64)?;
+    let Bench { facts, expectations, .. } = bench;
+    Ok(Report {
+        facts: facts.into(),
+        expectations,
+        elapsed_ms: progress.elapsed_ms(),
+        ..Report::default()
+    })
+}
+
+/// Sockets that say little take little room.
+fn small() -> Option<WebSocketConfig> {
+    Some(WebSocketConfig::default().read_buffer_size(2_048).write_buffer_size(0))
+}
+
+fn following(address: SocketAddr, token: &str, after: &str) -> Result<Request> {
+    let mut request =
+        format!("ws://{address}/v1/events/socket?after={after}").into_client_request()?;
+    request.headers_mut().insert("authorization", format!("Bearer {token}").parse()?);
+    Ok(request)
+}
+
+impl Bench {
+    fn note(&mut self, name: &str, value: impl Into<Value>) {
+        self.facts.insert(name.to_owned(), value.into());
+    }
+
+    /// Notes how many times as much something is as without the crowd.
+    fn compare(&mut self, name: &str, with: u64, without: u64) {
+        let percent = with * 100 / without.max(1);
+        self.note(&format!("{name}_ratio"), hundredths(percent));
+        if self.is_whole {
+            self.expectations.at_most(format!("{name}_percent"), percent, SLOWER_PERCENT);
+        }
+    }
+
+    /// The median time of a payment that has the gateway to itself, microseconds.
+    fn singly(&self, part: &str) -> Result<u64> {
+        let (mut connection, mut times) = (Connection::open(self.people)?, Vec::new());
+        let body = json!({ "to": self.logins[1].account, "amount_minor": 1 }).to_string();
+        for round in 0..SINGLY {
+            let since = Instant::now();
+            connection.post(
+                "/v1/payments",
+                &self.logins[0].token,
+                &format!("{part}-{round}"),
+                &body,
+            )?;
+            times.push(u64::try_from(since.elapsed().as_micros())?);
+            thread::sleep(self.lasts / SINGLY as u32);
+        }
+        times.sort_unstable();
+        Ok(times[SINGLY / 2])
+    }
+
+    /// Has wallets ask for their payments in turn, until it is `over`.
+    fn ask(&self, status: &Value, over: &AtomicBool) -> Result<()> {
+        let (mut connection, origin) =
+            (Connection::open(self.people)?, format!("http://{}", self.people));
+        let (begun, mut numbers) = (Instant::now(), (2..self.logins.len()).cycle().zip(1..));
+        while let Some((number, asked)) = numbers.next().filter(|_| !over.load(Ordering::Relaxed)) {
+            let (person, at) =
+                (person(status, number)?, SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs());
+            let about = format!("from={at}&limit=200");
+            let signature = person.inquire(&origin, &about, at).to_string();
+            let question = json!({ "author": person.author.to_string(), "at": at, "about": about, "signature": signature });
+            connection.post("/v1/account/payments", "", "", &question.to_string())?;
+            thread::sleep((ASK_EVERY * asked).saturating_sub(begun.elapsed()));
+        }
+        Ok(())
+    }
+
+    fn phones(&mut self, count: usize) -> Result<()> {
+        let bank = self.gateway.client().clone();
+        let status: Value = bank.get("/v1/status")?;
+        let (mut payer, payee) = (person(&status, count)?, person(&status, 0)?);
+        let _granted: Value = bank.post(
+            "/v1/limits",
+            &json!({ "author": payer.author.to_string(), "limit_minor": 100_000 }),
+        )?;
+        let mut phones = self.runtime.block_on(Phones::new(self.people))?;
+        // The first to come has long been passed by all others. The last one hands its payments in.
+        let mut pay_first = |phones: &mut Phones| -> Result<u64> {
+            let once = |_| self.runtime.block_on(phones.pay_first(payer.pay(&payee, 1)));
+            let mut times = (0..TOLD).map(once).collect::<Result<Vec<_>>>()?;
+            times.sort_unstable();
+            Ok(u64::try_from(times[TOLD / 2].as_millis())?)
+        };
+        self.runtime.block_on(phones.connect(2))?;
+        let told_alone = pay_first(&mut phones)?;
+        let (alone, before_kb, begun) =
+            (self.singly("alone")?, self.gateway.resident_kb()?, Instant::now());
+        self.runtime.block_on(phones.connect(count))?;
+        let (connect, over) = (begun.elapsed(), AtomicBool::new(false));
+        let beside = |phones: &mut Phones, part| {
+            thread::scope(|scope| {
+                let pays = scope.spawn(|| self.singly(part));
+                self.runtime.block_on(phones.serve_until(|_| pays.is_finished()))?;
+                pays.join().ok().context("the payer broke down")?
+            })
+        };
+        // Phones that have just come have their sessions most often.
+        let (arrived, held) = (beside(&mut phones, "arrived")?, beside(&mut phones, "held")?);
+        let (asked, told) = thread::scope(|scope| -> Result<_> {
+            let asks = scope.spawn(|| self.ask(&status, &over));
+            let both =
+                beside(&mut phones, "asked").and_then(|it| Ok((it, pay_first(&mut phones)?)));
+            over.store(true, Ordering::Relaxed);
+            asks.join().ok().context("the wallets broke down")?.and(both)
+        })?;
+        let each_kb = self.gateway.resident_kb()?.saturating_sub(before_kb) / count as u64;
+        self.expectations.equal("phones_connected", &count, &phones.connected());
+        if self.is_whole {
+            self.expectations.at_most("phone_kb", each_kb, PHONE_KB);
+        }
+        self.note("phones", count);
+        self.note("phones_connect_s", connect.as_secs());
+        self.note("phone_kb", each_kb);
+        self.note("payment_ms_alone", thousandths(alone));
+        self.note("payment_ms_phones_arrived", thousandths(arrived));
+        self.note("payment_ms_phones_held", thousandths(held));
+        self.note("payment_ms_phones_asking", thousandths(asked));
+        self.compare("payment_phones_held", held, alone);
+        self.note("payee_told_ms_alone", told_alone);
+        self.note("payee_told_ms_phones_asking", told);
+        Ok(())
+    }
+
+    /// Everybody who pays follows the own account, so each payment is told twice.
+    fn followers(&mut self, count: usize) -> Result<()> {
+        let pay = |part| pay(&self.gateway, self.people, &self.logins[..count], self.lasts, part);
+        let (before, heard, mut all) =
+            (pay("before")?, Arc::new(AtomicU64::new(0)), JoinSet::new());
+        for login in &self.logins[..count] {
+            let request = following(self.people, &login.token, "now")?;
+            let (socket, _) = self
+                .runtime
+                .block_on(tokio_tungstenite::connect_async_with_config(request, small(), true))?;
+            let heard = Arc::clone(&heard);
+            let hears = socket.for_each(move |message| {
+                heard.fetch_add(message.is_ok_and(|it| it.is_text()).into(), Ordering::Relaxed);
+                std::future::ready(())
+            });
+            all.spawn_on(hears, self.runtime.handle());
+        }
+        let followed = pay("followed")?;
+        // Each has also heard that its socket is open.
+        let due = 2 * followed.count + count as u64;
+        while heard.load(Ordering::Relaxed) < due {
+            ensure!(all.try_join_next().is_none(), "a follower was cut off");
+            crate::town::process::pause()?;
+            thread::sleep(Duration::from_millis(20));
+        }
+        self.runtime.block_on(all.shutdown());
+        let without = (before.per_s + pay("after")?.per_s) / 2;
+        self.expectations.equal("events_heard", &due, &heard.load(Ordering::Relaxed));
+        self.note("followers", count);
+        self.note("per_s_alone", without);
+        self.note("per_s_followed", followed.per_s);
+        self.compare("followed", without, followed.per_s);
+        Ok(())
+    }
+
+    /// The bank's main system reads nothing while so many events happen, and then all of them.
+    fn slow_reader(&mut self, events: u64) -> Result<()> {
+        let bank = self.gateway.client();
+        let key: Value =
+            bank.post("/v1/keys", &json!({ "name": "Main system", "rights": ["read"] }))?;
+        let (token, address) = (
+            key["secret"].as_str().context("a key has a secret")?,
+            Home::open(bank.dir())?.find_api()?.0.address,
+        );
+        let connect = |after: &str| -> Result<_> {
+            let opened = tungstenite::client(
+                following(address, token, after)?,
+                TcpStream::connect(address)?,
+            );
+            Ok(opened.ok().context("the feed does not open")?.0)
+        };
+        let head: Value = bank.get("/v1/events?after=now")?;
+        let mut cursor = head["next"].as_str().context("the feed has an end")?.to_owned();
+        let (mut socket, mut paid, mut read) = (connect(&cursor)?, 0, 0);
+        let (before_kb, mut most_kb) = (self.gateway.resident_kb()?, 0);
+        while paid < events {
+            paid += pay(
+                &self.gateway,
+                self.people,
+                &self.logins,
+                self.lasts,
+                &format!("unread-{paid}"),
+            )?
+            .count;
+            most_kb = most_kb.max(self.gateway.resident_kb()?);
+        }
+        let (begun, unread_kb) = (Instant::now(), most_kb);
+        while read < paid {
+            check_interrupted()?;
+            match socket.read() {
+                Ok(Message::Text(text)) => {
+                    let event: Value = serde_json::from_str(&text)?;
+                    event["cursor"]
+                        .as_str()
+                        .context("an event has a cursor")?
+                        .clone_into(&mut cursor);
+                    read += u64::from(event["type"] == "payment.settled");
+                    if read % 10_000 == 0 {
+                        most_kb = most_kb.max(self.gateway.resident_kb()?);
+                    }
+                }
+                Ok(Message::Close(_)) | Err(_) => socket = connect(&cursor)?,
+                Ok(_) => {}
+            }
+        }
+        let read_per_s = read * 1_000 / u64::try_from(begun.elapsed().as_millis())?.max(1);
+        let left: Value = bank.get(&format!("/v1/events?after={cursor}"))?;
+        self.expectations.equal("events_left", &json!([]), &left["events"]);
+        self.note("unread_events", paid);
+        self.note("read_per_s", read_per_s);
+        self.note("memory_mb_before", before_kb / 1_024);
+        self.note("memory_mb_unread", unread_kb / 1_024);
+        self.note("memory_mb_read", most_kb / 1_024);
+        self.compare("memory_with_slow_reader", most_kb, before_kb);
+        Ok(())
+    }
+}
