@@ -177,9 +177,12 @@ has_brokers() {
 # Those, and their clients. The tests start servers of their own: the packages are to start none, now or with the machine.
 broker_parts() {
     if ! has_brokers && [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
-        local service
+        local service new=()
+        [ -x /usr/sbin/nats-server ] || new+=(nats-server)
+        [ -x /usr/lib/rabbitmq/bin/rabbitmq-server ] || new+=(rabbitmq-server)
+        command -v epmd >/dev/null || new+=(epmd.socket epmd)
         apt-get update -q && SYSTEMD_OFFLINE=1 apt_install nats-server rabbitmq-server || return 1
-        for service in nats-server rabbitmq-server epmd.socket epmd; do
+        for service in "${new[@]}"; do
             systemctl disable "$service" >/dev/null 2>&1 || true
         done
     fi

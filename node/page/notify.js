@@ -11,7 +11,11 @@ const WANTED = "notify";
 const canNotify = () => "PushManager" in window && "Notification" in window && "serviceWorker" in navigator;
 export const isNotified = () => Boolean(localStorage.getItem(WANTED)) && canNotify() && Notification.permission === "granted";
 
-const manager = async () => (await navigator.serviceWorker.ready).pushManager;
+async function manager() {
+  if (!(await navigator.serviceWorker.getRegistration())) throw new DOMException("the page is not kept");
+  return (await navigator.serviceWorker.ready).pushManager;
+}
+
 const tellBank = (about) => ask("/v1/account/push", { about });
 const bytes = (text) => Uint8Array.from(atob(text.replaceAll("-", "+").replaceAll("_", "/")), (it) => it.charCodeAt(0));
 

@@ -15,7 +15,7 @@ export const forget = answers.clear;
 /** What is at a path now, with its `problem` in the reader's words. */
 export function useData(path) {
   const found = answers.useData(path, AGAIN_MS);
-  return { ...found, problem: found.problem ? told(found.problem) : undefined };
+  return { ...found, code: found.problem?.code, problem: found.problem ? told(found.problem) : undefined };
 }
 
 /** Who is logged in, as the bank says it by now: it may have given a new customer leave to pay. `me` is what it has said first. */

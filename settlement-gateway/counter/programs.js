@@ -34,15 +34,20 @@ export function Programs() {
       setState({ problem: told(refused) });
     }
   };
+  if (keys.code === "no-password") return html`<${Screen} title=${say("programs")} back="#/me"><p class="soft">${say("programs-why")}</p><p class="note">${say("programs-password")}</p></${Screen}>`;
   if (made) return html`<${Secret} made=${made} done=${() => setState({})} />`;
   const act = (word, name, path) => html`<button type="button" class="quiet" aria-label="${say(word)}: ${name}" onClick=${() => confirm(say(`${word}-sure`, { name })) && send(path)}>${say(word)}</button>`;
-  const key = ({ id, name, rights, used, ends }) => html`<li key=${id}><div><span><b>${name}</b><small>${rights.map((it) => say(`right-${it}`)).join(" · ")}</small>
-    <small>${ends * 1000 <= Date.now() ? say("key-over") : say("key-ends", { day: date(ends) })} ${used ? say("key-used", { day: date(used) }) : say("key-unused")}</small>
+  const key = ({ id, name, rights, used, ends, old_ends: old }) => html`<li key=${id}><div><span><b>${name}</b><small>${rights.map((it) => say(`right-${it}`)).join(" · ")}</small>
+    <small>${ends * 1000 <= Date.now() ? say("key-over") : say("key-ends", { day: date(ends) })} ${used ? say("key-used", { day: date(used) }) : say("key-unused")}${old * 1000 > Date.now() && ` ${say("key-old", { day: date(old) })}`}</small>
     <span>${act("key-rotate", name, `/v1/keys/${id}/rotate`)}${act("key-end", name, `/v1/keys/${id}/end`)}</span></span></div></li>`;
   const hook = ({ id, url, failing }) => html`<li key=${id}><div><span><b>${url}</b>
     <small>${failing ? say(failing.next_try ? "webhook-fails" : "webhook-parked", { day: date(failing.since), why: failing.problem }) : say("webhook-works")}</small>
     <span>${failing && html`<button class="quiet" onClick=${() => send(`/v1/webhooks/${id}/replay`)}>${say("again")}</button>`}${act("webhook-remove", url, `/v1/webhooks/${id}/remove`)}</span></span></div></li>`;
-  const may = (right, is) => setForm({ ...form, rights: RIGHTS.filter((it) => (it === right ? is : form.rights.includes(it))) });
+  const may = (right, is) => {
+    const rights = RIGHTS.filter((it) => (it === right ? is : form.rights.includes(it)));
+    // No key is without a right, and webhooks tell what only a reader may know.
+    setForm({ ...form, rights: rights.length === 0 || rights.includes("manage") ? [...new Set(["read", ...rights])] : rights });
+  };
   const submit = (event) => {
     event.preventDefault();
     send("/v1/keys", form);
@@ -51,7 +56,7 @@ export function Programs() {
     ${given(keys, (it) => it.keys.length > 0 && html`<ul class="list programs">${it.keys.map(key)}</ul>`)}
     ${hooks.data?.webhooks.length > 0 && html`<h2>${say("webhooks")}</h2><ul class="list programs">${hooks.data.webhooks.map(hook)}</ul>`}
     ${keys.data && html`<form onSubmit=${submit}><h2>${say("key-new")}</h2>
-      <${Field} id="name" label=${say("key-name")} hint=${say("key-name-hint")} autocomplete="off" required value=${form.name} change=${(name) => setForm({ ...form, name })} />
+      <${Field} id="name" label=${say("key-name")} hint=${say("key-name-hint")} autocomplete="off" maxlength="60" required value=${form.name} change=${(name) => setForm({ ...form, name })} />
       ${RIGHTS.map((right) => html`<label class="tick"><input type="checkbox" checked=${form.rights.includes(right)} onChange=${(it) => may(right, it.target.checked)} />${say(`right-${right}`)}</label>`)}
       <div class="actions"><${Do} isBusy=${isBusy}>${say("key-make")}</${Do}></div></form>`}</${Screen}>`;
 }

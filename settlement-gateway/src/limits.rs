@@ -76,6 +76,9 @@ pub(crate) const CHECKPOINTS_BESIDE_MIN: usize = 16;
 /// back sooner, and one checkpoint tells of all that they hand in.
 pub(crate) const CHECKPOINT_PAUSE: Duration = Duration::from_millis(10);
 
+/// The same while only questions come: open wallets never leave a pause, and their payees wait.
+pub(crate) const CHECKPOINT_QUESTIONS: Duration = Duration::from_millis(200);
+
 /// Seconds after which what is due is signed whoever comes: its payee waits for five at most.
 pub(crate) const CHECKPOINT_SECONDS_MAX: u64 = 4;
 

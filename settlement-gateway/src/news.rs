@@ -16,9 +16,11 @@ use hundi_ledger::id::{AuthorId, BankNumber, NetworkId, PublicKey};
 use hundi_node::daemon::Daemon;
 use hundi_node::engine::ask;
 use hundi_node::engine::{LinkId, Peer};
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use tokio::sync::Notify;
+use tokio::time::Instant;
 
 /// So many events are read in the time that it takes to look for one payee's.
 const EVENTS_PER_LOOK: u64 = 8;
@@ -108,6 +110,9 @@ impl Teller {
                 && peer.in_sync.is_some()
                 && self.links.get(&peer.link).is_none_or(may_hear)
         });
+        // When thousands come at once, whoever has just been paid does not wait behind them.
+        peers.sort_by_key(|peer| (!self.links.contains_key(&peer.link), Reverse(peer.link)));
+        let begun = peers.partition_point(|peer| self.links.contains_key(&peer.link));
         if peers.is_empty() {
             return Ok(());
         }
@@ -117,7 +122,12 @@ impl Teller {
             (payees, bank.past().clone())
         });
         let (payees, past) = asked.await?;
-        for (peer, payee) in peers.iter().zip(payees) {
+        let since = Instant::now();
+        for (at, (peer, payee)) in peers.iter().zip(payees).enumerate() {
+            if at > begun && payee.is_some() && since.elapsed() > NEWS_PAUSE {
+                self.wake.notify_one();
+                break;
+            }
             if let Some(payee) = payee {
                 self.tell(peer.link, payee, &past).await?;
             }

@@ -4,7 +4,7 @@
 use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::Register;
-use crate::register::push::{ONLY, SENDER, Sender, WALLETS, Wallet};
+use crate::register::push::{CHANGED, ONLY, SENDER, Sender, WALLETS, Wallet};
 use crate::service::feed::{self, EVENTS_MAX, Wanted};
 use crate::service::push::{Note, keys, note, public, signer};
 use crate::service::{Service, parse, secret};
@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 use ureq::Agent;
 use ureq::http::Uri;
 use web_push_native::p256::ecdsa::signature::Signer;
@@ -57,8 +57,8 @@ enum Answer {
 struct Pusher {
     app: Arc<Service>,
     agent: Agent,
-    /// The accounts that have a wallet to tell, after so many changes.
-    accounts: (Option<u64>, BTreeSet<String>),
+    /// The accounts that have a wallet to tell, and the last change before they were read.
+    accounts: (Option<String>, BTreeSet<String>),
     /// By device, but for those in `busy`, whose oldest notes are with their turns.
     waiting: BTreeMap<String, Queue>,
     busy: BTreeSet<String>,
@@ -79,44 +79,69 @@ pub(crate) async fn run(app: Arc<Service>) {
 }
 
 impl Pusher {
-    /// Returns whether the feed has more.
+    /// Reads the feed, and posts until that is due again. False if there is nobody to tell.
     async fn look(&mut self) -> Result<bool, Problem> {
         let Some(sender) = self.app.registered(|register| SENDER.get(register, ONLY)).await? else {
             return Ok(false);
         };
         let (signer, more) = (signer(&sender)?, self.gather(sender).await);
-        while let Some(ended) = self.turns.try_join_next() {
-            let mut left = ended.map_err(Problem::defect)?;
-            self.busy.remove(&left.wallet.author);
-            if let Some(newer) = self.waiting.remove(&left.wallet.author) {
-                left.wallet = newer.wallet;
-                newer.notes.into_iter().for_each(|note| left.add(note));
+        let next_look =
+            Instant::now() + if matches!(more, Ok(true)) { Duration::ZERO } else { LOOK_EVERY };
+        loop {
+            self.begin_turns(&signer);
+            let Ok(Some(ended)) = timeout_at(next_look, self.turns.join_next()).await else {
+                sleep_until(next_look).await;
+                return more.map(|_| true);
+            };
+            self.end_turn(ended.map_err(Problem::defect)?);
+            while let Some(ended) = self.turns.try_join_next() {
+                self.end_turn(ended.map_err(Problem::defect)?);
             }
-            self.waiting.extend(
-                Some((left.wallet.author.clone(), left)).filter(|(_, it)| !it.notes.is_empty()),
-            );
+            if Instant::now() >= next_look {
+                return Ok(true);
+            }
         }
-        let is_due = |author: &String, it: &mut Queue| {
-            it.next_try <= Instant::now()
-                && self.busy.len() < AT_ONCE
-                && self.busy.insert(author.clone())
-        };
-        for (_, queue) in self.waiting.extract_if(.., is_due) {
+    }
+
+    /// Whoever has waited longest comes first.
+    fn begin_turns(&mut self, signer: &SigningKey) {
+        let due = self
+            .waiting
+            .iter()
+            .filter(|(author, it)| it.next_try <= Instant::now() && !self.busy.contains(*author));
+        let mut due: Vec<_> = due.map(|(author, it)| (it.next_try, author.clone())).collect();
+        due.sort_unstable();
+        for (_, author) in due.into_iter().take(AT_ONCE - self.busy.len()) {
+            let Some(queue) = self.waiting.remove(&author) else { continue };
             self.turns.spawn(queue.deliver(
                 Arc::clone(&self.app),
                 self.agent.clone(),
                 signer.clone(),
             ));
+            self.busy.insert(author);
         }
-        more
     }
 
-    /// Takes on the next part of the feed, unless another gateway is first.
+    fn end_turn(&mut self, mut left: Queue) {
+        let author = left.wallet.author.clone();
+        self.busy.remove(&author);
+        self.waiting
+            .remove(&author)
+            .into_iter()
+            .flat_map(|it| it.notes)
+            .for_each(|note| left.add(note));
+        if !left.notes.is_empty() {
+            self.waiting.insert(author, left);
+        }
+    }
+
+    /// Takes on the next part of the feed, unless another gateway is first. Returns whether there is more.
     async fn gather(&mut self, sender: Sender) -> Result<bool, Problem> {
         let app = Arc::clone(&self.app);
-        if self.accounts.0 != Some(sender.changes) {
+        let change = app.registered(|register| CHANGED.get(register, ONLY)).await?;
+        if self.accounts.0 != change {
             let all = app.registered(|register| WALLETS.all(register)).await?;
-            self.accounts = (Some(sender.changes), all.into_iter().map(|it| it.account).collect());
+            self.accounts = (change, all.into_iter().map(|it| it.account).collect());
         }
         let part =
             feed::read(&app, Wanted::with_postings(), sender.after.parse()?, EVENTS_MAX).await?;
@@ -164,6 +189,8 @@ async fn of_account(
 
 impl Queue {
     fn add(&mut self, note: Note) {
+        // The push service may be back: news do not wait for the pause of older ones.
+        (self.failures, self.next_try) = (0, self.next_try.min(Instant::now()));
         self.notes.push_back(note);
         self.notes.drain(..self.notes.len().saturating_sub(WAITING_MAX));
     }
@@ -179,7 +206,7 @@ impl Queue {
                     break;
                 }
                 Answer::Done => (self.failures, _) = (0, self.notes.pop_front()),
-                Answer::Later | Answer::Gone => self.notes.clear(),
+                Answer::Later | Answer::Gone => (self.failures, self.notes) = (0, VecDeque::new()),
             }
         }
         self

@@ -54,7 +54,7 @@ self.addEventListener("fetch", (event) => {
 });
 
 /** What the bank tells a closed wallet, in the words that the page has. */
-async function show({ note: { what, id, name, amount_minor: minor, currency, decimals }, language }) {
+async function show({ note: { what, id, at, name, amount_minor: minor, currency, decimals }, language }) {
   const [tag, words] = await caches.match(`/page/words/${language}.json`).then(async (found) => [found ? language : "en", await (found ?? (await caches.match("/page/words/en.json"))).json()]);
   const digits = minor % 10 ** decimals === 0 ? 0 : decimals;
   const sum = new Intl.NumberFormat(`${tag}-IN-u-nu-latn`, { style: "currency", currency, minimumFractionDigits: digits, maximumFractionDigits: digits }).format(minor / 10 ** decimals);
@@ -67,7 +67,7 @@ async function show({ note: { what, id, name, amount_minor: minor, currency, dec
     "refused-in": () => [say("note-refused"), other("from")],
     "refused-out": () => [say("note-refused"), other("to")],
   }[what]?.() ?? ["hundi", say("note-open")];
-  await self.registration.showNotification(title, { body, tag: id, renotify: true, lang: tag, icon: "/page/icon.svg" });
+  await self.registration.showNotification(title, { body, tag: id, renotify: true, timestamp: at * 1000, lang: tag, icon: "/page/icon.svg" });
 }
 
 self.addEventListener("push", (event) => {

@@ -188,37 +188,24 @@ impl Past {
         event.topics(network, |topic| {
             page.mentions.insert(topic.short(), number);
         });
-        if page.ends.is_empty() {
-            page.first = number;
-        }
-        let from = page.bytes.len();
-        event.encode_to(&mut page.bytes);
-        page.ends.push(page.bytes.len());
-        &page.bytes[from..]
+        page.add(event)
     }
 
     /// How many events the page has that is written now.
     pub fn fresh(&self) -> usize {
-        self.pages.last().map_or(0, |page| page.ends.len())
+        self.pages.last().map_or(0, |page| page.len())
     }
 
     /// Begins a new page, and returns the one that is full now: to be archived.
     pub(crate) fn turn(&mut self) -> Option<Arc<Page>> {
-        let full = self.pages.last().filter(|page| !page.ends.is_empty()).map(Arc::clone);
-        if let Some(full) = &full {
-            // The next one becomes as large.
-            self.pages.push(Arc::new(Page {
-                bytes: Vec::with_capacity(full.bytes.len() + full.bytes.len() / 8),
-                ends: Vec::with_capacity(full.ends.len()),
-                ..Page::default()
-            }));
-        }
+        let full = self.pages.last().filter(|page| !page.is_empty()).map(Arc::clone);
+        self.pages.extend(full.as_ref().map(|_| Arc::default()));
         full
     }
 
     /// Drops the pages up to event `last`: they can be read from the archive.
     pub(crate) fn let_go(&mut self, last: u64) {
-        self.pages.retain(|page| page.ends.is_empty() || page.last() > last);
+        self.pages.retain(|page| page.is_empty() || page.last() > last);
     }
 
     /// At most `max` of the events about `topic` with a number below `before`, newest first.
@@ -250,7 +237,7 @@ impl Past {
 
     /// Number of the first event that is kept here; of the next one if none is.
     fn kept_from(&self) -> u64 {
-        let first = self.pages.iter().find(|page| !page.ends.is_empty()).map(|page| page.first);
+        let first = self.pages.iter().find(|page| !page.is_empty()).map(|page| page.first);
         first.unwrap_or(self.last + 1)
     }
 

@@ -20,9 +20,9 @@ use crate::bank::worker::BrokenDown;
 use crate::bank::writer::{Batch, Ended, Writer, append};
 use crate::clock::{Clock, now};
 use crate::limits::{
-    AHEAD_EVENTS, AHEAD_ITEMS_MIN, CHECKPOINT_PAUSE, CHECKPOINT_SECONDS_MAX, CHECKPOINTS_AT_ONCE,
-    CHECKPOINTS_BESIDE_MIN, EVENTS_PER_CHECKPOINT, GROUP_ITEMS_MAX, GROUPS_AHEAD_MAX,
-    RELOAD_PAUSE_MAX, RELOAD_PAUSE_MIN, REQUESTS_MAX, UNIT_EVENTS_MAX,
+    AHEAD_EVENTS, AHEAD_ITEMS_MIN, CHECKPOINT_PAUSE, CHECKPOINT_QUESTIONS, CHECKPOINT_SECONDS_MAX,
+    CHECKPOINTS_AT_ONCE, CHECKPOINTS_BESIDE_MIN, EVENTS_PER_CHECKPOINT, GROUP_ITEMS_MAX,
+    GROUPS_AHEAD_MAX, RELOAD_PAUSE_MAX, RELOAD_PAUSE_MIN, REQUESTS_MAX, UNIT_EVENTS_MAX,
 };
 use crate::monitor::Monitor;
 use crate::store::{JournalStore, StoreError, Unit};
@@ -38,6 +38,7 @@ use std::collections::VecDeque;
 use std::mem;
 use std::sync::Arc;
 use std::thread;
+use std::time::Instant;
 use thiserror::Error;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
@@ -127,6 +128,7 @@ pub(crate) fn start_watched(
         signing: None,
         signs: false,
         telling: false,
+        decided: Instant::now(),
     };
     (handle, tokio::task::spawn_blocking(move || owner.run()))
 }
@@ -148,6 +150,8 @@ struct Owner {
     signs: bool,
     /// Whether nobody hands anything in: then what is due is signed round after round.
     telling: bool,
+    /// When the last event was decided here.
+    decided: Instant,
 }
 
 /// Requests that are prepared together.
@@ -502,6 +506,10 @@ impl Owner {
         if let Some(failure) = self.keys.failure() {
             return Err(BankTaskError::Keys(failure));
         }
+        if !self.batch.unit.events.is_empty() {
+            self.decided = Instant::now();
+        }
+        self.telling |= self.decided.elapsed() >= CHECKPOINT_QUESTIONS;
         // Signed while the disk is busy, and recorded before anything else is decided here, so that
         // nothing overtakes them, however many come.
         if self.overdue().is_some() || self.telling && self.due().is_some() {

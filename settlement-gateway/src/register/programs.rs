@@ -86,6 +86,6 @@ mod tests {
         again::<Wallet>(
             &json!({ "author": "d", "account": "a", "endpoint": "e", "p256dh": "k", "auth": "s", "language": "hi" }),
         );
-        again::<Sender>(&json!({ "secret": "s", "after": "0-0", "by": "b", "changes": 1 }));
+        again::<Sender>(&json!({ "secret": "s", "after": "0-0", "by": "b" }));
     }
 }

@@ -7,6 +7,8 @@ use serde::{Deserialize, Serialize};
 pub(crate) const WALLETS: Drawer<Wallet> = Drawer::of("push");
 /// One, under [`ONLY`], from when the first wallet has asked.
 pub(crate) const SENDER: Drawer<Sender> = Drawer::of("push sender");
+/// Likewise: another text whenever a wallet has come or gone.
+pub(crate) const CHANGED: Drawer<String> = Drawer::of("push change");
 pub(crate) const ONLY: &[u8] = &[0];
 
 /// Where a wallet is told.
@@ -26,6 +28,4 @@ pub(crate) struct Sender {
     /// The cursor until which somebody has taken it on to tell, and a number of that gateway's choice.
     pub(crate) after: String,
     pub(crate) by: String,
-    /// How often a wallet has come or gone.
-    pub(crate) changes: u64,
 }

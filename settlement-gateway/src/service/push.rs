@@ -6,12 +6,12 @@ use super::feed::cursor::Cursor;
 use super::{Service, feed, payments, secret};
 use crate::problem::Problem;
 use crate::register::Register;
-use crate::register::push::{ONLY, SENDER, Sender, WALLETS, Wallet};
+use crate::register::push::{CHANGED, ONLY, SENDER, Sender, WALLETS, Wallet};
 use crate::webhooks::post;
 use crate::wire::events::Event;
 use data_encoding::{BASE64URL_NOPAD, HEXLOWER};
 use hundi_api::people::{Pushing, Subscription};
-use hundi_journal::account::CustomerId;
+use hundi_journal::account::{Account, CustomerId};
 use hundi_ledger::id::AuthorId;
 use hundi_node::money::decimals;
 use serde::Serialize;
@@ -82,6 +82,7 @@ pub(crate) async fn wish(
             app.registered(move |register| SENDER.add(register, ONLY, None, first)).await?
         }
     };
+    let change = secret()?;
     let keep = move |register: &dyn Register| {
         let (id, held) = (&author.key.0, WALLETS.get(register, &author.key.0)?);
         let new = match wish {
@@ -92,17 +93,15 @@ pub(crate) async fn wish(
             Wish::End => None,
         };
         if new != held {
-            let added = new.iter().map(|it| WALLETS.adding(id, Some(account.0), it));
-            register.change(
-                &[Ok(WALLETS.forgetting(id))]
-                    .into_iter()
-                    .chain(added)
-                    .collect::<Result<Vec<_>, _>>()?,
-            )?;
-            SENDER.update(register, (ONLY, None), |it| Sender {
-                changes: it.changes + 1,
-                ..it.clone()
-            })?;
+            let mut together = vec![
+                WALLETS.forgetting(id),
+                CHANGED.forgetting(ONLY),
+                CHANGED.adding(ONLY, None, &change)?,
+            ];
+            together.extend(
+                new.as_ref().map(|it| WALLETS.adding(id, Some(account.0), it)).transpose()?,
+            );
+            register.change(&together)?;
         }
         Ok(new.is_some())
     };
@@ -116,6 +115,8 @@ pub(crate) struct Note {
     what: &'static str,
     /// Of the payment or request: a later note about it takes the place of this one.
     id: String,
+    /// When it happened: a note may come late.
+    at: u64,
     /// Who is on the other side, where its owner may read that.
     name: Option<String>,
     amount_minor: u64,
@@ -131,7 +132,8 @@ pub(crate) async fn note(
 ) -> Result<Option<Note>, Problem> {
     let (kind, number) = (event.kind.as_str(), account.to_string());
     let own = event.postings.iter().filter(|it| it.account.as_ref() == Some(&number));
-    // What returns from a limit to the account is nothing new.
+    // What is pending has not come yet.
+    let own = own.filter(|it| it.book == Account::Customer(account).kind());
     let came = u64::try_from(own.map(|it| i128::from(it.amount_minor)).sum::<i128>()).unwrap_or(0);
     let (is_credit, is_refusal) = (came > 0 && CREDITS.contains(&kind), REFUSALS.contains(&kind));
     if event.recovered || !(is_credit || is_refusal || kind == "request.created") {
@@ -143,6 +145,7 @@ pub(crate) async fn note(
     let note = |what, name, amount_minor| Note {
         what,
         id: event.id.clone(),
+        at: event.at,
         name,
         amount_minor,
         currency: currency.code(),

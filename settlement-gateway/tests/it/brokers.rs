@@ -73,14 +73,24 @@ fn nothing_is_lost(scratch: &Path, url: &str, client: &str, start: impl Fn() -> 
             .unwrap();
         said.status.success().then(|| String::from_utf8(said.stdout).unwrap())
     };
-    let (server, dir, cursor) = (start(), scratch.join("bank"), scratch.join("cursor"));
+    // One that finds its port or its name not yet given up ends, and is started again.
+    let ready = || {
+        let mut server = start();
+        until("the broker answers", || {
+            if server.0.0.try_wait().unwrap().is_some() {
+                server = start();
+            }
+            ask()
+        });
+        server
+    };
+    let (server, dir, cursor) = (ready(), scratch.join("bank"), scratch.join("cursor"));
     command_line::init(&dir);
     let _gateway = Process::start(&dir);
     let bank = connect(&dir);
     let [(mut payer, _), (payee, _)] =
         [11, 12].map(|seed| open(&bank, "Ravi", seed, 10_000, 5_000));
     let mut pay = || bank.submit(&(0..100).map(|_| payer.pay(&payee, 1).item).collect::<Vec<_>>());
-    until("the broker answers", ask);
     let pipe = format!("python3 '{SCRIPT}' {url} hundi");
     let mut follower = command(
         &dir,
@@ -103,7 +113,7 @@ fn nothing_is_lost(scratch: &Path, url: &str, client: &str, start: impl Fn() -> 
     pay();
     drop(server);
     pay();
-    let _server = start();
+    let _server = ready();
     let events = has_all();
     let mut got = Vec::new();
     for line in until("the broker is read", ask).lines() {

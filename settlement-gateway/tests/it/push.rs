@@ -19,7 +19,7 @@ use p256::ecdsa::{Signature, VerifyingKey};
 use serde_json::{Value, json};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, mpsc};
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use web_push_native::p256::SecretKey;
 use web_push_native::p256::elliptic_curve::sec1::ToEncodedPoint;
 
@@ -129,8 +129,10 @@ async fn whoever_wants_it_is_told_sealed_that_money_came_somebody_asks_or_a_paym
         assert_eq!(next(), json!(["asked", "Asha", 60]));
         let share = all(&meena, "0", 100).pop().unwrap();
         assert_eq!(meena.read(&format!("/v1/requests/{}", text(&share["id"])))["amount_minor"], 60);
-        while wish(&people, &others[1].0, "").1["is_on"] == true {
-            std::thread::yield_now();
+        let begun = Instant::now();
+        while wish(&people, &others[1].0, "").1["is_on"] != false {
+            assert!(begun.elapsed() < PATIENCE, "who is gone is not forgotten");
+            std::thread::sleep(Duration::from_millis(50));
         }
     });
     asked.await;

@@ -12,6 +12,7 @@ use anyhow::{Context, Result, ensure};
 use clap::Args;
 use futures::StreamExt;
 use hundi_node::home::Home;
+use hundi_transports::conformance::PATIENCE;
 use phones::Phones;
 use serde_json::{Value, json};
 use std::net::{SocketAddr, TcpStream};
@@ -37,6 +38,7 @@ const TOLD: usize = 3;
 const ASK_EVERY: Duration = Duration::from_micros(2_500);
 /// Percent of what it is without them: as much as two runs differ.
 const SLOWER_PERCENT: u64 = 130;
+const PAID: &str = "payment.settled";
 const PHONE_KB: u64 = 64;
 
 /// Options of the bench.
@@ -236,16 +238,19 @@ impl Bench {
                 .block_on(tokio_tungstenite::connect_async_with_config(request, small(), true))?;
             let heard = Arc::clone(&heard);
             let hears = socket.for_each(move |message| {
-                heard.fetch_add(message.is_ok_and(|it| it.is_text()).into(), Ordering::Relaxed);
+                heard.fetch_add(
+                    message.is_ok_and(|it| it.to_text().is_ok_and(|it| it.contains(PAID))).into(),
+                    Ordering::Relaxed,
+                );
                 std::future::ready(())
             });
             all.spawn_on(hears, self.runtime.handle());
         }
-        let followed = pay("followed")?;
-        // Each has also heard that its socket is open.
-        let due = 2 * followed.count + count as u64;
+        let (followed, paid) = (pay("followed")?, Instant::now());
+        let due = 2 * followed.count;
         while heard.load(Ordering::Relaxed) < due {
             ensure!(all.try_join_next().is_none(), "a follower was cut off");
+            ensure!(paid.elapsed() < PATIENCE, "followers wait in vain");
             crate::town::process::pause()?;
             thread::sleep(Duration::from_millis(20));
         }
@@ -293,6 +298,7 @@ impl Bench {
         let (begun, unread_kb) = (Instant::now(), most_kb);
         while read < paid {
             check_interrupted()?;
+            ensure!(begun.elapsed() < PATIENCE, "{read} of {paid} events have come");
             match socket.read() {
                 Ok(Message::Text(text)) => {
                     let event: Value = serde_json::from_str(&text)?;
@@ -300,7 +306,7 @@ impl Bench {
                         .as_str()
                         .context("an event has a cursor")?
                         .clone_into(&mut cursor);
-                    read += u64::from(event["type"] == "payment.settled");
+                    read += u64::from(event["type"] == PAID);
                     if read % 10_000 == 0 {
                         most_kb = most_kb.max(self.gateway.resident_kb()?);
                     }
@@ -311,7 +317,7 @@ impl Bench {
         }
         let read_per_s = read * 1_000 / u64::try_from(begun.elapsed().as_millis())?.max(1);
         let left: Value = bank.get(&format!("/v1/events?after={cursor}"))?;
-        self.expectations.equal("events_left", &json!([]), &left["events"]);
+        self.expectations.equal("payments_left", &0, &left.to_string().matches(PAID).count());
         self.note("unread_events", paid);
         self.note("read_per_s", read_per_s);
         self.note("memory_mb_before", before_kb / 1_024);

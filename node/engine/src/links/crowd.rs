@@ -83,13 +83,27 @@ impl Links {
             served.keys.insert((author, id));
         }
         served.crowd.insert(id, link);
-        if (served.crowd.len() > self.crowd_max || served.strangers.len() > CROWD_STRANGERS_MAX)
-            && let Some(&gone) = served.strangers.first().or_else(|| served.crowd.keys().next())
+        self.thin_out(step, replica);
+        true
+    }
+
+    /// Has one go if they are too many.
+    fn thin_out(&mut self, step: &mut Step<'_>, replica: &Replica) {
+        while self.links.crowd.len() > self.crowd_max
+            || self.links.strangers.len() > CROWD_STRANGERS_MAX
         {
-            served.remove(&gone);
+            let stranger = self.links.strangers.pop_first();
+            // It may have been certified since, or its other link be gone.
+            let is_only = |author| self.links.of(author).nth(1).is_none();
+            if stranger.is_some_and(|id| self.honest_peer(replica, id).is_some_and(is_only)) {
+                continue;
+            }
+            let Some(gone) = stranger.or_else(|| self.links.crowd.keys().next().copied()) else {
+                return;
+            };
+            self.links.remove(&gone);
             step.say(Output::CloseLink { link: gone, reason: CloseReason::TooManyLinks });
         }
-        true
     }
 
     /// Puts back a link that was taken out. One of the crowd changes places with whoever in front was of use less lately.

@@ -1,22 +1,33 @@
 //! Events in memory that follow on one another, with where to find in them what they are about.
 
 use crate::state::event::Event;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::mem;
 
 /// Mentions that are looked through one by one: that takes as long as finding one among the rest.
 const MENTIONS_FRESH_MAX: usize = 1_024;
 
-/// Events that follow on one another, and where which topic is in them.
+/// Events in one piece of a page.
+const PIECE_EVENTS: usize = 128;
+
+/// Events that follow on one another, and where which topic is in them. Whoever reads beside the bank has the page as it was, so the
+/// bank copies it for its next event: all but the newest piece and mentions are shared.
 #[derive(Clone, Debug, Default)]
 pub struct Page {
     /// Number of the first event.
     pub(super) first: u64,
-    /// Encoded, one after the other: they are read rarely.
-    pub(super) bytes: Vec<u8>,
-    /// Where each of them ends.
-    pub(super) ends: Vec<usize>,
+    full: Vec<Arc<Piece>>,
+    newest: Piece,
     pub(super) mentions: Mentions,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Piece {
+    /// Encoded events, one after the other: they are read rarely.
+    bytes: Vec<u8>,
+    /// Where each of them ends.
+    ends: Vec<usize>,
 }
 
 /// The short form of a topic with the number of an event about it, so often. They come in any order and
@@ -25,7 +36,7 @@ pub struct Page {
 pub(super) struct Mentions {
     /// Each in order, and more than twice as long as the next: few to look through, and each mention is
     /// moved a few times.
-    runs: Vec<Vec<(u64, u64)>>,
+    runs: Vec<Arc<Vec<(u64, u64)>>>,
     fresh: Vec<(u64, u64)>,
 }
 
@@ -35,13 +46,14 @@ impl Mentions {
         if self.fresh.len() >= MENTIONS_FRESH_MAX {
             let mut run = mem::replace(&mut self.fresh, Vec::with_capacity(MENTIONS_FRESH_MAX));
             run.sort_unstable();
-            while let Some(mut longer) = self.runs.pop_if(|before| before.len() <= 2 * run.len()) {
+            while let Some(longer) = self.runs.pop_if(|before| before.len() <= 2 * run.len()) {
+                let mut longer = Arc::unwrap_or_clone(longer);
                 longer.append(&mut run);
                 // Two runs: that is a merge.
                 longer.sort();
                 run = longer;
             }
-            self.runs.push(run);
+            self.runs.push(Arc::new(run));
         }
     }
 
@@ -60,7 +72,8 @@ impl Mentions {
 
     /// All of them, ascending.
     fn all(&self) -> Vec<(u64, u64)> {
-        let mut all = [&self.runs.concat()[..], &self.fresh].concat();
+        let mut all: Vec<_> =
+            self.runs.iter().flat_map(|run| run.iter()).chain(&self.fresh).copied().collect();
         all.sort();
         all.dedup();
         all
@@ -76,7 +89,7 @@ impl Page {
     /// The events, oldest first.
     pub fn events(&self) -> impl Iterator<Item = Event> {
         // What was encoded here decodes.
-        (self.first..).take(self.ends.len()).filter_map(|number| self.event(number))
+        (self.first..).take(self.len()).filter_map(|number| self.event(number))
     }
 
     /// The short form of every topic with the number of an event about it, ascending.
@@ -86,20 +99,70 @@ impl Page {
 
     /// Number of the last event; 0 without one.
     pub fn last(&self) -> u64 {
-        if self.ends.is_empty() { 0 } else { self.first + self.ends.len() as u64 - 1 }
+        if self.is_empty() { 0 } else { self.first + self.len() as u64 - 1 }
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.full.len() * PIECE_EVENTS + self.newest.ends.len()
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.len() == 0
+    }
+
+    /// Adds the next event, and returns its encoding.
+    pub(super) fn add(&mut self, event: &Event) -> &[u8] {
+        if self.is_empty() {
+            self.first = event.number;
+        }
+        if self.newest.ends.len() == PIECE_EVENTS {
+            // The room of the newest one serves again.
+            self.full.push(Arc::new(self.newest.clone()));
+            self.newest.bytes.clear();
+            self.newest.ends.clear();
+        }
+        let Piece { bytes, ends } = &mut self.newest;
+        let from = bytes.len();
+        event.encode_to(bytes);
+        ends.push(bytes.len());
+        &bytes[from..]
     }
 
     pub(super) fn event(&self, number: u64) -> Option<Event> {
-        let at = usize::try_from(number.checked_sub(self.first)?).ok()?;
-        let from = at.checked_sub(1).and_then(|before| self.ends.get(before)).copied();
-        Event::decode(self.bytes.get(from.unwrap_or(0)..*self.ends.get(at)?)?).ok()
+        let at =
+            usize::try_from(number.checked_sub(self.first)?).ok().filter(|at| *at < self.len())?;
+        let Piece { bytes, ends } = self.full.get(at / PIECE_EVENTS).map_or(&self.newest, |it| it);
+        let at = at % PIECE_EVENTS;
+        let from = at.checked_sub(1).and_then(|before| ends.get(before)).copied();
+        Event::decode(bytes.get(from.unwrap_or(0)..*ends.get(at)?)?).ok()
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::state::event::Change;
     use alloc::collections::BTreeSet;
+
+    #[test]
+    fn a_copy_shares_all_but_the_newest_piece_and_stays_as_it_was() {
+        let event = |number| Event {
+            number,
+            at: number,
+            change: Change::Operated,
+            transactions: Vec::new(),
+        };
+        let mut page = Page::default();
+        (7..1_007).for_each(|number| _ = page.add(&event(number)));
+        let copy = page.clone();
+        (1_007..1_300).for_each(|number| _ = page.add(&event(number)));
+        assert!(copy.events().eq((7..1_007).map(event)) && page.events().eq((7..1_300).map(event)));
+        assert_eq!((copy.event(1_007), copy.event(1_200), copy.last()), (None, None, 1_006));
+        assert_eq!(
+            copy.full.iter().zip(&page.full).filter(|(one, other)| Arc::ptr_eq(one, other)).count(),
+            7
+        );
+    }
 
     #[test]
     fn mentions_are_found_however_many_runs_they_are_in() {
