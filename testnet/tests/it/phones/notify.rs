@@ -19,7 +19,11 @@ const STAND_IN: &str = "
 const SHOWN: &str = "return navigator.serviceWorker.getRegistration().then((it) => it.getNotifications()).then((all) => all.map((it) => `${it.title}|${it.body}`))";
 
 fn settings(phone: &Window<'_>) {
-    phone.press("until").unwrap();
+    phone.sees("What do you do most?").unwrap();
+    // The row lies under the bar at the bottom.
+    phone
+        .run("[...document.querySelectorAll('.leads')].at(-1).scrollIntoView({ block: 'center' })")
+        .unwrap();
     phone.press("Notifications").unwrap();
 }
 
@@ -34,13 +38,14 @@ fn whoever_switches_it_on_is_told_while_the_wallet_is_closed() {
     let secret =
         data_encoding::BASE64URL_NOPAD.decode(secret.as_str().unwrap().as_bytes()).unwrap();
     ravi.answers("notifications", false).unwrap();
+    ravi.press("until").unwrap();
     settings(&ravi);
     ravi.press("Switch on").unwrap();
     ravi.sees("Your browser has not allowed it").unwrap();
     keep(&ravi, "notify");
     ravi.answers("notifications", true).unwrap();
     ravi.press("Switch on").unwrap();
-    ravi.press("Notifications").unwrap();
+    settings(&ravi);
     ravi.sees("This phone is told while").unwrap();
 
     // Another page of the bank is no wallet.
