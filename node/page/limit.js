@@ -1,6 +1,6 @@
 // What is behind the one number: the account, the limit for times without a network, and how this phone is set.
 
-import { html, useState } from "/page/vendor/preact.js";
+import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
 import { ask } from "/page/device.js";
 import { FirstScreen } from "/page/home.js";
@@ -8,6 +8,7 @@ import { isLocked } from "/page/lock.js";
 import { isNotified } from "/page/notify.js";
 import { Back, Bar, Dock, Icon, Sum } from "/page/parts.js";
 import { spendable } from "/page/purse.js";
+import { whyLimit } from "/page/why.js";
 import { day, money, readSum, say, sign } from "/page/words.js";
 
 /** What can be promised, until when, and how to have more. */
@@ -17,6 +18,9 @@ export function Limit({ own, balance, account, payments, go, look }) {
   const [problem, setProblem] = useState("");
   const last = payments.find((it) => it.asked_minor > 0);
   const stopped = own?.frozen || balance.barred;
+  const [told, setTold] = useState();
+  // A gateway of an earlier release gives no reasons.
+  useEffect(() => { if (own?.online && !stopped) ask("/v1/account/limit", {}).then(setTold, () => {}); }, [own?.online]);
   const wish = async () => {
     try {
       await ask("/v1/limit", { limit_minor: readSum(sum, currency) });
@@ -33,6 +37,7 @@ export function Limit({ own, balance, account, payments, go, look }) {
   return html`<section class="screen"><${Bar} title=${say("your-money")}>${account && html`<b>${money(all, currency)}</b>`}</${Bar}>
     <div class="body grows"><div class="steps"><h2>${say("your-limit")}</h2><${Sum} minor=${left} currency=${currency} kind="less" />
         <p>${stopped ? say("stopped-why") : expiry ? say(once < left ? "limit-once" : "limit-until", { day: day(expiry), once: money(once, currency) }) : say(none)}</p>
+        ${told?.why && !stopped && html`<p class="small">${whyLimit(told.why, told.is_less)} ${left > told.why.limit_minor && say("why-stays")}</p>`}
         <p class="soft small">${say(stopped ? "stopped-again" : "limit-renews")}</p>
         ${own?.clock_ahead_s ? html`<p class="soft small">${say(own.clock_ahead_s > 0 ? "clock-ahead" : "clock-behind", { minutes: Math.round(Math.abs(own.clock_ahead_s) / 60) })}</p>` : null}
         ${asked && html`<p><b>${say("asked", { sum: money(asked, currency) })}</b></p>`}

@@ -38,11 +38,11 @@ export function useAccount(isWanted) {
 export const isOfBank = ({ devices }, author) => devices.some((it) => it.is_this && it.author.split("-")[0] === author.split("-")[0]);
 
 /** What is to be paid, as the list of payments has it. A sale has one key for good; a code on the wall one for each purchase. */
-export function draft({ request, payee, name, memo, currency }, uri, minor, { account }, isPoster) {
+export function draft({ request, payee, name, memo, currency }, uri, minor, { account }, isPoster, place) {
   const time = Math.floor(Date.now() / 1000);
   return {
     key: isPoster ? `${request}-${Date.now()}` : request,
-    order: { from: account, to: uri, amount_minor: minor },
+    order: { from: account, to: uri, amount_minor: minor, place },
     request, counterparty: payee, name, memo, currency, time,
     amount_minor: minor, returned_minor: 0, direction: "out", kind: "payment", state: "signed",
   };
@@ -81,30 +81,33 @@ async function send(payment) {
   // What cannot be kept could not be asked for again.
   const { done, refused, isClear, isFull } = await sendOnce({ kept, fresh: payment, keep, send: order }).catch(() => ({ isFull: true }));
   if (isFull) return { wrong: say("device-full") };
-  if (refused) return isClear ? { wrong: why(refused) } : {};
+  if (refused) return isClear ? { wrong: why(refused), canWait: refused.code === "needs-review" } : {};
   keep(undefined);
-  return { paid: { ...payment, order: undefined, ref: done.id, name: done.to_name, time: done.at, state: payment.hold ? "held" : "settled" } };
+  const waits = done.review?.state === "held" && { review: "held", held_until: done.review.until };
+  return { paid: { ...payment, ...waits, order: undefined, ref: done.id, name: done.to_name, time: done.at, state: payment.hold || waits ? "held" : "settled" } };
 }
 
 /** Sends one such payment, for the first time or once more. */
 export function Online({ payment, credits, own, balance, go, settle, answered }) {
-  const [{ isBusy, wrong, problem, isBarred, ...state }, setState] = useState({ isBusy: true });
+  const [{ isBusy, wrong, problem, isBarred, canWait, ...state }, setState] = useState({ isBusy: true });
   const paid = state.paid ?? among(credits, payment);
-  const pay = async () => {
+  const pay = async (more) => {
     setState({ isBusy: true });
-    const came = await send(payment);
+    const came = await send({ ...payment, order: { ...payment.order, ...more } });
     if (came.paid) settle(came.paid);
     if (came.paid) answered({ id: payment.key });
     setState(came);
   };
   useEffect(() => { pay(); }, []);
-  // A share is not paid before all are.
-  useEffect(() => { if (paid?.hold) go("Detail", { payment: paid, isFresh: true }); }, [Boolean(paid)]);
-  if (paid && !paid.hold) return html`<${Paid} payment=${paid} own=${own} balance=${balance} more=${say("paid-online")} go=${go} />`;
+  // A share is not paid before all are, and what the bank reviews not before it says so.
+  const isHeld = paid?.hold || (paid?.review && paid.review !== "released");
+  useEffect(() => { if (isHeld) go("Detail", { payment: paid, isFresh: true }); }, [Boolean(paid)]);
+  if (paid && !isHeld) return html`<${Paid} payment=${paid} own=${own} balance=${balance} more=${say("paid-online")} go=${go} />`;
   if (isBusy || paid) return html`<${Sealed} payment=${payment} mine=${balance.name} />`;
   return html`<section class="screen"><${Bar} title="${day(payment.time)}, ${clock(payment.time)}" />
     <${Slip} name=${called(payment)}><div class="lines" role="status"><${Yet}>${wrong ? `✕ ${say("nothing")}` : `◔ ${say("no-answer")}`}</${Yet}>
       <${Sum} minor=${payment.amount_minor} currency=${payment.currency} kind=${wrong ? "gone" : ""} /><p>${payment.memo}</p>${!wrong && html`<p class="soft">${say("no-answer-why")}</p>`}</div>
       <${Problem} text=${wrong || problem} />${isBarred && html`<${LogIn} />`}</${Slip}>
-    <${Dock}>${wrong ? html`<${Back} kind="do" go=${go} text=${say("done")} />` : html`<${Back} go=${go} text=${say("later")} /><button class="do" onClick=${pay}>${say("ask-again")}</button>`}</${Dock}></section>`;
+    <${Dock}>${canWait ? html`<${Back} go=${go} text=${say("not-now")} /><button class="do" onClick=${() => pay({ may_wait: true })}>${say("let-wait")}</button>`
+      : wrong ? html`<${Back} kind="do" go=${go} text=${say("done")} />` : html`<${Back} go=${go} text=${say("later")} /><button class="do" onClick=${() => pay()}>${say("ask-again")}</button>`}</${Dock}></section>`;
 }

@@ -13,6 +13,7 @@ import { isFull, keep, ownName, people } from "/page/people.js";
 import { spendable } from "/page/purse.js";
 import { Slip } from "/page/slip.js";
 import { isBox, learn } from "/page/village.js";
+import { where } from "/page/where.js";
 import { clock, date, money, readSum, say, sign } from "/page/words.js";
 
 /** Finds a payee's request. What was `scanned` has come as a link, or from a table. */
@@ -120,7 +121,7 @@ export function Confirm({ own, uri, asked, balance, payments, credits, account: 
   }
   const pay = async () => {
     if (isOnline) {
-      go("Online", { payment: draft(asked, uri, minor, account, isPoster) });
+      go("Online", { payment: draft(asked, uri, minor, account, isPoster, account.asks_place ? await where() : undefined) });
     } else {
       const { id } = await ask("/v1/payments", { uri, amount_minor: asked.amount_minor ? null : minor, again: isPoster });
       const payment = await ask(`/v1/payments/${id}`);
@@ -153,7 +154,7 @@ export function Confirm({ own, uri, asked, balance, payments, credits, account: 
         : html`<label>${say("how-much", { currency: sign(currency) })}<input class="large" inputmode="decimal" value=${sum} onInput=${(it) => setSum(it.target.value)} /></label>`}
       ${asked.memo && html`<p>${asked.memo}</p>`}
       ${isPoster && !isKept && !isFull() && html`<label class="tick"><input type="checkbox" checked=${keeps} onChange=${(it) => setKeeps(it.target.checked)} />${say("keep")}</label>`}
-      <p class="soft small">${isAsking ? say("joining") : isOnline ? say("online-why") : canPay && after}</p>
+      <p class="soft small">${isAsking ? say("joining") : isOnline ? say("online-why") : canPay && after} ${isOnline && account.asks_place && say("place-why")}</p>
       <${Problem} text=${problem || hint} />${!hint && !problem && html`<${Place} />`}</${Slip}>
     <${Dock}><${Back} go=${go} text=${say("not-now")} />
       ${paid && html`<button class="do" onClick=${() => go("Detail", { payment: paid })}>${say("see-payment")}</button>`}

@@ -18,9 +18,9 @@ export function tellApart(payments) {
 }
 
 /** A name: the reader's own, else the one that the bank has verified, else the beginning of a key; with that where two have one name. */
-export function called({ name, counterparty, payee, kind, hold }) {
+export function called({ name, counterparty, payee, kind, hold, review }) {
   // Its payee has never had a share that returns.
-  if (hold && kind === "refund") return say("the-bank");
+  if ((hold || isBack(review)) && kind === "refund") return say("the-bank");
   const author = counterparty ?? payee ?? "";
   if (!author && !name) return say("line-counter");
   return ownName(author) ?? (author && shared.has(name) ? `${name} (${author.slice(2, 6)})` : name) ?? `${author.slice(0, 10)}…`;
@@ -49,8 +49,9 @@ export function sureness(payment) {
   // What its payee has refused is nobody's income, whatever the bank did before it heard of that.
   if (verdict?.startsWith("Refused")) return { marks: "✕", text: say("nothing"), ended: true };
   if (payment.hold && payment.returned_minor > 0) return { marks: "✕", text: say("share-back"), ended: true };
+  if (isBack(payment.review) && side === "out") return { marks: "✕", text: say("review-back"), ended: true };
   if (state === "settled") return { marks: "●●●", sure: true, text: say(`settled-${side}`) };
-  if (state === "held") return { marks: "◔", text: say("held", { day: date(payment.held_until) }) };
+  if (state === "held") return { marks: "◔", text: say(payment.review ? "review-held" : "held", { day: date(payment.held_until) }) };
   if (state === "contested" || unsure) return { marks: "!", disputed: true, text: say("contested") };
   if (state === "received") {
     const marks = by ? "●●○" : "●○○";
@@ -93,3 +94,6 @@ export function takings(payments) {
   }
   return sums;
 }
+
+/** Whether a payment that the bank held for a review has returned. */
+const isBack = (review) => ["declined", "withdrawn", "expired"].includes(review);

@@ -110,3 +110,9 @@ export function ago(seconds) {
   const [unit, length] = [["day", 86_400], ["hour", 3600], ["minute", 60]].find(([, length]) => seconds >= length) ?? ["second", 1];
   return format(Intl.RelativeTimeFormat).format(-Math.floor(Math.max(seconds, 0) / length), unit);
 }
+
+/** So many days, as people count them: in months from two on, in years from two on. */
+export function span(days) {
+  const [unit, length] = [["year", 365], ["month", 30]].find(([, length]) => days >= 2 * length) ?? ["day", 1];
+  return format(Intl.NumberFormat, { style: "unit", unit, unitDisplay: "long" }).format(Math.floor(days / length));
+}

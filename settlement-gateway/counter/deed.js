@@ -28,6 +28,7 @@ export function useDeed(name, beginning) {
     done: form.done,
     // Silence is said by the screen for what is unclear.
     problem: refused && refused.status !== 0 ? told(refused) : undefined,
+    code: refused?.code,
     isUnclear: isUnclear && !form.done,
   };
 }

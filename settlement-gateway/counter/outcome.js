@@ -5,10 +5,10 @@ import { Deal, Do, Problem, Screen } from "/counter/parts.js";
 import { say } from "/counter/words.js";
 
 /** It is done. Whoever goes on has seen it; whoever loads the page again sees it again. `children` are what can be done next. */
-export function Done({ deed, title, text, children, ...deal }) {
+export function Done({ deed, title, text, mark = "✓", children, ...deal }) {
   useEffect(() => deed.drop, []);
   return html`<${Screen} title=${title} back=${null}>
-  <div class="seal" aria-hidden="true">✓</div><${Deal} ...${deal} /><p class="soft middle">${text}</p>
+  <div class="seal ${mark === "✓" ? "" : "waits"}" aria-hidden="true">${mark}</div><${Deal} ...${deal} /><p class="soft middle">${text}</p>
   <div class="actions">${children}<a class="button do" href="#/">${say("done")}</a></div></${Screen}>`;
 }
 

@@ -1,12 +1,13 @@
 // A payment online, and giving it back: all of it or a part.
 
 import { html, useState } from "/page/vendor/preact.js";
-import { useData } from "/counter/data.js";
+import { ask } from "/counter/api.js";
+import { forget, useData } from "/counter/data.js";
 import { useDeed } from "/counter/deed.js";
 import { beginAnew } from "/counter/draft.js";
 import { Done, Unclear } from "/counter/outcome.js";
 import { Deal, Do, given, Problem, Screen, SumField, sumOf } from "/counter/parts.js";
-import { clock, day, decimals, money, say } from "/counter/words.js";
+import { clock, day, decimals, money, say, told } from "/counter/words.js";
 
 /** A sum as somebody would type it. */
 const typed = (minor, currency) => (minor / 10 ** decimals(currency)).toFixed(decimals(currency)).replace(/\.0+$/, "");
@@ -33,6 +34,16 @@ function Back({ payment, name, deed }) {
       <button type="button" class="quiet" disabled=${isBusy} onClick=${() => change({ sum: undefined })}>${say("keep")}</button></div></form>`;
 }
 
+/** One that the bank has held for a review, and has not paid. */
+function Held({ payment: { id, review, to_name: name, amount_minor: minor, currency, memo } }) {
+  const [problem, setProblem] = useState();
+  const waits = review.state === "held";
+  const withdraw = () => ask(`/v1/holds/${id}/cancel`, {}).catch((refused) => setProblem(told(refused))).then(forget);
+  return html`<${Screen} title=${say(waits ? "review-title" : "review-ended")} back="#/moved"><${Deal} how=${say("pay-done-to")} name=${name} minor=${minor} currency=${currency} memo=${memo} />
+    <p class="soft middle">${waits ? say("review-held", { day: day(review.until) }) : say("review-back")}</p><${Problem} text=${problem} />
+    ${waits && html`<div class="actions"><button onClick=${withdraw}>${say("review-withdraw")}</button></div>`}</${Screen}>`;
+}
+
 function Known({ payment, accounts, deed }) {
   const { at, from, to, to_name: payee, currency, amount_minor: amount, returned_minor: returned, memo } = payment;
   const isReceived = accounts.some((it) => it.account === to);
@@ -52,6 +63,7 @@ export function Payment({ id }) {
   useState(() => beginAnew(`payment/${id}`));
   const deed = useDeed(`payment/${id}`, {});
   const [found, own] = [useData(`/v1/payments/${id}`), useData("/v1/accounts")];
+  if (found.data?.review && found.data.review.state !== "released") return html`<${Held} payment=${found.data} />`;
   if (found.data && own.data) return html`<${Known} payment=${found.data} accounts=${own.data.accounts} deed=${deed} />`;
   return html`<${Screen} title=${say("payment")} back="#/moved">${given({ problem: found.problem ?? own.problem })}</${Screen}>`;
 }

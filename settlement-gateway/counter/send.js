@@ -1,6 +1,7 @@
 // Paying somebody and asking somebody for money: who and how much, a look at the name that the bank knows, and the deed.
 
 import { html, useEffect, useRef, useState } from "/page/vendor/preact.js";
+import { where } from "/page/where.js";
 import { ask } from "/counter/api.js";
 import { Offered, Suggested } from "/counter/contacts.js";
 import { useData } from "/counter/data.js";
@@ -8,7 +9,7 @@ import { useDeed } from "/counter/deed.js";
 import { beginAnew } from "/counter/draft.js";
 import { Done, Unclear } from "/counter/outcome.js";
 import { Deal, Do, Field, given, nameOf, NoteField, Problem, Screen, SumField, sumOf } from "/counter/parts.js";
-import { money, say, told } from "/counter/words.js";
+import { day, money, say, told } from "/counter/words.js";
 
 /** Whether somebody has pasted what another phone shows. */
 const isCode = (text) => /(hundi:|pay=)/i.test(text);
@@ -73,6 +74,7 @@ export function Send({ kind, who }) {
   // Whoever comes by a code pays that, and nothing that was begun before.
   useState(() => who && beginAnew(kind));
   const deed = useDeed(kind, { ...EMPTY, who: who ?? "" });
+  const [isFinding, setFinding] = useState(false);
   const since = useRef(0);
   useEffect(() => { since.current = Date.now(); }, [deed.form.payee]);
   // A second tap on the button before is none on this one.
@@ -82,6 +84,7 @@ export function Send({ kind, who }) {
   const { payee, minor, currency } = form;
   const memo = form.memo.trim();
   const deal = payee && { how: say(`${kind}-to`), name: payee.name, isShop: payee.is_shop, minor, currency, memo };
+  if (done?.review?.state === "held") return html`<${Done} deed=${deed} mark="◔" title=${say("review-title")} text=${say("review-held", { day: day(done.review.until) })} ...${deal} how=${say("pay-done-to")} />`;
   if (done) return html`<${Done} deed=${deed} title=${say(`${kind}-done`)} text=${say(`${kind}-done-why`)} ...${deal} how=${say(`${kind}-done-to`)}>
     ${kind === "pay" && html`<${Offered} account=${payee.account} name=${payee.name} />`}</${Done}>`;
   if (isUnclear) return html`<${Unclear} deed=${deed} text=${say(`${kind}-unclear`)} look=${kind === "ask" ? "#/" : undefined} ...${deal} />`;
@@ -90,13 +93,21 @@ export function Send({ kind, who }) {
     return html`<${Screen} key="form" title=${say(kind)}>${given(found, ({ accounts }) => accounts.length === 0 ? html`<p>${say("no-account")}</p>`
       : html`<${Form} kind=${kind} deed=${deed} accounts=${accounts} own=${ownOf(accounts)} />`)}</${Screen}>`;
   }
+  const [canWait, asksPlace] = [deed.code === "needs-review", kind === "pay" && payee.asks_place];
   const deeds = {
     // The code of one sale is paid once, whoever pays: the bank has to see it.
-    pay: (own) => ["/v1/payments", { from: own, to: isCode(form.who) ? form.who.trim() : payee.account, amount_minor: minor, memo }],
+    pay: (own, place) => ["/v1/payments", { from: own, to: isCode(form.who) ? form.who.trim() : payee.account, amount_minor: minor, memo, place, may_wait: canWait || undefined }],
     ask: (own) => ["/v1/requests", { to: own, from: payee.account, amount_minor: minor, memo }],
   };
-  return html`<${Screen} key="check" title=${say(`${kind}-check`)}><${Deal} ...${deal} /><p class="soft middle">${say("check-name")}</p><${Problem} text=${problem} />
+  const act = async (own) => {
+    if (isFinding) return;
+    setFinding(asksPlace);
+    const place = asksPlace ? await where() : undefined;
+    setFinding(false);
+    send(...deeds[kind](own, place));
+  };
+  return html`<${Screen} key="check" title=${say(`${kind}-check`)}><${Deal} ...${deal} />${!canWait && html`<p class="soft middle">${say("check-name")} ${asksPlace && say("place-why")}</p>`}<${Problem} text=${problem} />
     ${given(found, ({ accounts }) => html`${accounts.length > 1 && html`<p class="soft middle">${say(`${kind}-own`, { account: nameOf(ownOf(accounts).account, accounts) })}</p>`}<div class="actions">
-      <${Do} isBusy=${isBusy} onClick=${() => send(...deeds[kind](ownOf(accounts).account))}>${say(`${kind}-do`, { sum: money(minor, currency), name: payee.name })}</${Do}>
-      <button class="quiet" disabled=${isBusy} onClick=${goBack}>${say("change")}</button></div>`)}</${Screen}>`;
+      <${Do} isBusy=${isBusy || isFinding} onClick=${() => act(ownOf(accounts).account)}>${canWait ? say("let-wait") : say(`${kind}-do`, { sum: money(minor, currency), name: payee.name })}</${Do}>
+      <button class="quiet" disabled=${isBusy || isFinding} onClick=${goBack}>${say("change")}</button></div>`)}</${Screen}>`;
 }

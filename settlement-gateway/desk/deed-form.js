@@ -9,12 +9,13 @@ import { Parts } from "/desk/facts.js";
 import { Field, Wrong, beginning, isSum, sumOf, valueOf } from "/desk/fields.js";
 import { fieldsOf, refers } from "/desk/forms.js";
 import { Doubts } from "/desk/holders.js";
-import { request } from "/desk/kinds.js";
+import { BY_SCORE, request } from "/desk/kinds.js";
 import { useOwner } from "/desk/owner.js";
 import { Problem } from "/desk/parts.js";
 import { Purse, useLast } from "/desk/purse.js";
 import { BeforeCash, CASH } from "/desk/receipt.js";
 import { Result } from "/desk/result.js";
+import { Comparison, Trial } from "/desk/screens/rules.js";
 import { Sending } from "/desk/send.js";
 import { TwinInForm, useTwin } from "/desk/slips.js";
 import { has, money, say } from "/desk/words.js";
@@ -24,7 +25,7 @@ function sort(query, names) {
   const pick = (isField) => Object.fromEntries(Object.entries(query).filter(([name]) => names.includes(name) === isField));
   const given = pick(false);
   // The numbers of grants and banks are some.
-  for (const name of ["grant", "bank"]) if (name in given) given[name] = Number(given[name]);
+  for (const name of ["grant", "bank", "model"]) if (name in given) given[name] = Number(given[name]);
   return [given, pick(true)];
 }
 
@@ -58,7 +59,8 @@ export function DeedForm({ kind, query, me }) {
   const sums = Object.fromEntries(names.filter(isSum).map((name) => [name, sumOf(typed[name], currency)]));
   const doubted = doubt(kind, sums, currency, { owner, last, held: device?.standing?.limit_minor });
   const [parts, wrongs] = [{ ...given }, {}];
-  for (const name of names) {
+  const isByScore = BY_SCORE.includes(kind) && !typed.limit_minor.trim();
+  for (const name of names.filter((it) => !(isByScore && it === "limit_minor"))) {
     try {
       parts[name] = valueOf(name, typed[name], currency, typed);
     } catch (refused) {
@@ -81,10 +83,11 @@ export function DeedForm({ kind, query, me }) {
       ${kind in CASH && html`<${BeforeCash} currency=${currency} account=${account} />`}
       <${Parts} kind=${kind} parts=${named} owner=${owner} />
       <${Sending} kind=${kind} draft=${draft} asks=${request(kind, parts)} write=${write} done=${setDeed} me=${me} sums=${sums} currency=${currency}>
-        <div ref=${fields}>${names.map((name) => html`<${Field} key=${name} name=${name} kind=${kind} value=${typed[name]} wrong=${wrong[name]}
+        <div ref=${fields}>${names.map((name) => html`<${Field} key=${name} name=${name} kind=${kind} rule=${given.rule} value=${typed[name]} wrong=${wrong[name]}
             currency=${currency} currencies=${currencies} change=${(it) => { setWrong({ ...wrong, [name]: undefined }); type({ [name]: it }); }} />`)}
           ${doubted && html`<${SecondLook} doubted=${doubted} currency=${currency} looked=${typed.looked} wrong=${wrong.looked} type=${type} />`}
           ${twin && html`<${TwinInForm} deed=${twin} looked=${typed.twin} wrong=${wrong.twin} change=${(it) => type({ twin: it })} />`}
+          ${kind === "risk-rule" && html`<${Trial} parts=${parts} />`}${kind === "risk-use" && html`<${Comparison} parts=${parts} />`}
           <${Doubts} kind=${kind} parts=${{ ...given, ...typed }} owner=${owner} /></div>
       </${Sending}></div>
     ${owner && html`<${Purse} owner=${owner} last=${last} device=${device} />`}</div>`;

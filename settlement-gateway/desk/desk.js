@@ -23,6 +23,7 @@ import { Me } from "/desk/screens/me.js";
 import { Payment } from "/desk/screens/payment.js";
 import { Review } from "/desk/screens/review.js";
 import { Reviews } from "/desk/screens/reviews.js";
+import { Rules } from "/desk/screens/rules.js";
 import { Staff } from "/desk/screens/staff.js";
 import { Programs } from "/desk/screens/programs.js";
 import { Off, Switches } from "/desk/screens/switches.js";
@@ -36,9 +37,9 @@ const SCREENS = {
   __proto__: null,
   today: [Today], customers: [Customers, Customer], devices: [Device, Device], payments: [Payment, Payment], deeds: [Deeds, Deed],
   do: [Form, Form], reviews: [Reviews, Review], books: [Books, Books], invitations: [Invitations], applications: [Applications], limits: [Limits], staff: [Staff], me: [Me],
-  tills: [Tills, Till], journal: [Journal], calls: [Calls], figures: [Figures], switches: [Switches], programs: [Programs],
+  tills: [Tills, Till], journal: [Journal], calls: [Calls], figures: [Figures], switches: [Switches], rules: [Rules], programs: [Programs],
 };
-const MENU = ["today", "customers", "tills", "calls", "applications", "invitations", "limits", "reviews", "deeds", "journal", "books", "figures", "switches"];
+const MENU = ["today", "customers", "tills", "calls", "applications", "invitations", "limits", "reviews", "deeds", "journal", "books", "figures", "rules", "switches"];
 /** What `hundi history` and the phones show of a payment. */
 const PAYMENT = /^(?:\s*[0-9a-f]){64}$/i;
 

@@ -11,12 +11,15 @@ import { money, say, typedSum } from "/desk/words.js";
 
 /** What can be done about a device. */
 export function DeviceDeeds({ author, owner, device }) {
-  const { limit_minor: minor, shows_name: shows } = device?.standing ?? {};
-  const limit = { author, limit_minor: minor === undefined ? "" : typedSum(minor, owner.currency), show_name: Boolean(shows) };
+  const { limit_minor: minor, shows_name: shows, by_score: byScore } = device?.standing ?? {};
+  const limit = { author, limit_minor: minor === undefined || byScore ? "" : typedSum(minor, owner.currency), show_name: Boolean(shows) };
   const label = html`<${Offer} kind="devices-label" author=${author} label=${owner.labels?.[author]} />`;
   if (owner.frozen.includes(author)) return html`<p class="buttons">${label}</p>`;
   return html`<p class="buttons"><${Offer} kind="freezes" author=${author} reason="lost" /><${Offer} kind="limits" ...${limit} />${label}</p>`;
 }
+
+/** A limit, and whether it follows the score. */
+const limitOf = ({ limit_minor: minor, by_score: byScore }, currency) => `${money(minor, currency)}${byScore ? `, ${say("by-score")}` : ""}`;
 
 /** What a device may promise, as pairs. */
 export function allowed(device, currency) {
@@ -24,7 +27,7 @@ export function allowed(device, currency) {
   const more = earlier(device);
   return [
     [say("stopped"), frozen && say(`frozen-${frozen}`)],
-    [say("field-limit_minor"), standing && !frozen && (standing.ended ? say("limit-ended") : money(standing.limit_minor, currency))],
+    [say("field-limit_minor"), standing && !frozen && (standing.ended ? say("limit-ended") : limitOf(standing, currency))],
     [say("in-force"), standing && !frozen && standing.in_force_minor !== standing.limit_minor && money(standing.in_force_minor, currency)],
     [say("still-pays"), more && say("still-pays-until", more)],
     [say("guardian"), standing?.guardian && !frozen && allows(standing.guardian, currency)],

@@ -8,6 +8,7 @@ import { HolderName } from "/desk/holders.js";
 import { Customer, deviceName } from "/desk/owner.js";
 import { Exact, Facts, Sum, short } from "/desk/parts.js";
 import { Booked } from "/desk/receipt.js";
+import { Reviewed, modelName } from "/desk/risk.js";
 import { weekday } from "/desk/when.js";
 import { has, say, sayMany } from "/desk/words.js";
 
@@ -23,6 +24,9 @@ function shown(name, value, { currency, owner }) {
   if (name === "of") return html`<${Booked} id=${value} />`;
   if (name === "program" || name === "webhook") return html`<${Program} of=${name === "program" ? "keys" : "webhooks"} id=${value} />`;
   if (name === "rights") return value.map((it) => say(`right-${it}`)).join(", ");
+  if (name === "review") return html`<${Reviewed} id=${value} />`;
+  if (name === "model") return modelName(value);
+  if (name === "payment") return html`<a href=${to(["payments", value])}>${short(value)}</a>`;
   if (name === "till") return html`<a href=${to(["tills", value])}>${short(value)}</a>`;
   if (value === "") return html`<span class="soft">${say("taken-away")}</span>`;
   if (name === "holder") return html`<${HolderName} holder=${value} links />`;

@@ -8,13 +8,14 @@ import { has, readSum, say } from "/desk/words.js";
 export const CHOICES = {
   role: ["support", "teller", "reviewer", "admin", "auditor"], reason: ["lost", "decision"], tier: ["0", "1", "2", "3"],
   way: ["online", "offline", "cash_in", "cash_out", "transfers", "refunds", "requests", "shares", "rules"],
+  action: ["hold", "refuse", "off"],
   group: ["everybody", "tier0", "tier1", "tier2", "tier3", "shops", "villages"],
 };
 const TICKS = ["show_name", "same_person", "credit", "bearer"];
 const CUSTOMERS = ["to", "account", "other"];
 /** What may be left empty: without a label a device has none any more, and not all cash has a slip. */
-const OPTIONAL = ["label", "memo", "slip", "cap_minor", "guarantee_minor", "lost", "email", "box", "payments", "days"];
-const NUMBERS = ["tier", "lost", "payments", "days"];
+const OPTIONAL = ["label", "memo", "slip", "cap_minor", "guarantee_minor", "lost", "email", "box", "payments", "days", "payment", "place"];
+const NUMBERS = ["tier", "lost", "payments", "days", "threshold", "until", "above"];
 /** What is there before somebody types; times are in days. */
 const USUAL = { show_name: true, expires_s: "1", claim_s: "7", group: "everybody" };
 const DAY_S = 86_400;
@@ -48,7 +49,10 @@ export function valueOf(name, typed, currency, all = {}) {
   }
   if (!isSum(name)) {
     if (!typed.trim() && !OPTIONAL.includes(name)) throw new Wrong(name, say("fill-in"));
-    if (typed.trim() && NUMBERS.includes(name)) return Number(typed);
+    if (typed.trim() && NUMBERS.includes(name)) {
+      if (!/^\d+(,\d{2,3})*,\d{3}$|^\d*\.?\d+$/.test(typed.trim())) throw new Wrong(name, say("type-number"));
+      return Number(typed.replaceAll(",", ""));
+    }
     // A label is taken away by an empty one, anything else by none.
     return typed.trim() || (name === "label" ? "" : undefined);
   }
@@ -107,8 +111,8 @@ function Choice({ name, value, change }) {
 const inputOf = (name) => (isSum(name) ? SumField : CUSTOMERS.includes(name) ? CustomerField : name === "currency" ? CurrencyField : ["notes", "text"].includes(name) ? LinesField : TextField);
 
 /** One field with its name, what it is for, and what is wrong with it. */
-export function Field({ name, value, change, currency, currencies, wrong, kind }) {
-  const [id, hint] = [`field-${name}`, [`hint-${kind}-${name}`, `hint-${name}`].find(has)];
+export function Field({ name, value, change, currency, currencies, wrong, kind, rule }) {
+  const [id, hint] = [`field-${name}`, [`hint-${rule}-${name}`, `hint-${kind}-${name}`, `hint-${name}`].find(has)];
   const label = say([`field-${kind}-${name}`, id].find(has) ?? id);
   const more = (hint || wrong) && html`<p id="${id}-more" class="small ${wrong ? "wrong" : "soft"}" role=${wrong ? "alert" : undefined}>${wrong ?? say(hint)}</p>`;
   const aria = { "aria-invalid": Boolean(wrong), "aria-describedby": more ? `${id}-more` : undefined };

@@ -13,6 +13,8 @@ export const FORMS = {
   accounts: ["name", "currency"], "accounts-name": ["name"], "accounts-close": [],
   "accounts-links": ["other"], "accounts-export": [], "accounts-merge": ["other"], "accounts-erase": [], "accounts-pause": [], "accounts-resume": [],
   "accounts-village": ["box", "payments", "days"], "switches-off": ["way", "group", "notice"], "switches-on": [],
+  "accounts-dispute": ["note", "payment"], "accounts-flag": ["note", "payment"], "accounts-place": ["place"], "risk-rule": ["action", "threshold", "above"], "risk-use": [],
+  "reviews-clear": [], "reviews-confirm": [], "reviews-release": [], "reviews-refuse": [],
   "keys-end": [], "webhooks-replay": [], "webhooks-remove": [],
   grants: ["limit_minor", "cap_minor", "guarantee_minor", "expires_s", "claim_s", "credit", "bearer"], limits: ["limit_minor", "show_name"], "devices-label": ["label"], freezes: ["reason"],
   invitations: ["name", "currency", ...INVITED], "invitations-withdraw": [], "invitations-confirm": ["digits"],
@@ -28,6 +30,7 @@ export const isForNew = (kind, { author }) => (kind === "grants" || kind === "li
 /** Another phone of a customer has the customer's name and currency. */
 export const fieldsOf = (kind, given) => {
   if (kind === "invitations" && given.account) return INVITED;
+  if (kind === "risk-rule" && given.rule === "hour") return ["action", "threshold", "until", "above"];
   return isForNew(kind, given) ? [...KEYS, ...FORMS[kind]] : FORMS[kind];
 };
 

@@ -5,7 +5,11 @@ import { at } from "/desk/address.js";
 /** What `POST /v1/operations` does, by its `kind`. */
 const OPERATIONS = ["withdraw", "transfer", "provision", "take_back", "pay_out", "recover", "write_off", "settle_window", "receive_window"];
 /** What the number in a path is, by the word before it. */
-const NAMED = { accounts: "account", devices: "author", cases: "author", days: "date", staff: "login", holders: "holder", clearings: "bank", tills: "till", keys: "program", webhooks: "webhook" };
+const NAMED = { accounts: "account", devices: "author", cases: "author", days: "date", staff: "login", holders: "holder", clearings: "bank", tills: "till", keys: "program", webhooks: "webhook", reviews: "review" };
+/** A held payment is released or refused; the gateway has the same two verbs for every review. */
+const VERDICTS = { __proto__: null, "reviews-clear": "clear", "reviews-release": "clear", "reviews-confirm": "confirm", "reviews-refuse": "confirm" };
+/** Without a sum their limit follows the score. */
+export const BY_SCORE = ["limits", "invitations"];
 /** Requests that end with what they are about: `/v1/clearings/2`. */
 const isNumbered = (of, last) => of === "clearings" && /^\d+$/.test(last);
 
@@ -14,19 +18,23 @@ export function request(kind, parts) {
   if (OPERATIONS.includes(kind)) return { path: "/v1/operations", body: { kind, ...parts } };
   // Both customers of a link are an `account` to the gateway, one in the path and one in the body.
   if (kind === "accounts-links") return { path: at(["accounts", parts.account, "links"]), body: { account: parts.other } };
+  // The customer of a review only stands beside its form.
+  if (kind in VERDICTS) return { path: at(["reviews", parts.review, VERDICTS[kind]]), body: {} };
+  if (BY_SCORE.includes(kind) && parts.limit_minor === undefined && !parts.by_score) return request(kind, { ...parts, by_score: true });
   const [of, verb] = kind.split("-");
   const { [(verb || of === "clearings") && NAMED[of]]: id, ...body } = parts;
   return { path: at([of, id, verb].filter(Boolean)), body };
 }
 
 /** The kind of a deed, and everything that it names. */
-export function understand({ path, body }) {
+export function understand({ path, body, answer }) {
   const [, , of, ...rest] = path.split("/");
   const [id, verb] = rest.length > 1 || isNumbered(of, rest[0]) ? rest : [undefined, rest[0]];
   // Commands name what they leave open, too.
   const { kind, reference, ...parts } = Object.fromEntries(Object.entries(body ?? {}).filter(([, value]) => value !== null));
   const named = id === undefined ? {} : { [NAMED[of] ?? of]: decodeURIComponent(id) };
   if (verb === "links") return { kind: "accounts-links", parts: { ...named, other: parts.account } };
+  if (of === "reviews" && answer?.matter === "held") return { kind: `reviews-${verb === "clear" ? "release" : "refuse"}`, parts: named };
   // A command hands over another bank's file as it is.
   if (of === "clearings" && rest.length === 0) return { kind: "clearings-take", parts };
   return { kind: of === "operations" ? kind : [of, verb].filter(Boolean).join("-"), parts: { ...named, ...parts } };

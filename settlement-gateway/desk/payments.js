@@ -7,7 +7,7 @@ import { Day, Filter, Press } from "/desk/filter.js";
 import { useSettled } from "/desk/find.js";
 import { Moment, Problem, given } from "/desk/parts.js";
 import { refine } from "/desk/route.js";
-import { Standing } from "/desk/standing.js";
+import { Standing, reviewed } from "/desk/standing.js";
 import { Parts, Table } from "/desk/table.js";
 import { addDays, begins, today, weekday } from "/desk/when.js";
 import { money, readSum, say } from "/desk/words.js";
@@ -45,7 +45,7 @@ export function Payments({ owner, place }) {
     { name: say("with-whom"), kind: "main", show: whom },
     { name: say("field-amount_minor"), kind: "sum", show: (it) => `${it.direction === "out" ? "− " : "+ "}${money(it.amount_minor, currency)}` },
     { name: say("note"), kind: "wide", show: (it) => it.memo },
-    { name: say("how-far"), kind: "wide", show: (it) => html`<${Standing} of=${it.standing} />` },
+    { name: say("how-far"), kind: "wide", show: (it) => html`<${Standing} of=${it.direction === "out" ? reviewed(it.review) ?? it.standing : it.standing} />` },
   ];
   const isFiltered = minor !== undefined || day;
   const isNone = isFiltered && asked.data?.payments.length === 0;

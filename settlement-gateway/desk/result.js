@@ -21,7 +21,7 @@ import { money, say } from "/desk/words.js";
 const WAITS_MS = 3_000;
 
 /** What nobody does twice in a row. */
-const ONCE = ["tills", "accounts-correct", "accounts-merge", "accounts-erase", "accounts-pause", "accounts-resume", "accounts-close", "switches-on", "keys-end", "webhooks-replay", "webhooks-remove"];
+const ONCE = ["tills", "accounts-correct", "accounts-merge", "accounts-erase", "accounts-pause", "accounts-resume", "accounts-close", "switches-on", "keys-end", "webhooks-replay", "webhooks-remove", "risk-rule", "risk-use", "accounts-place", "accounts-dispute", "accounts-flag"];
 
 const MARKS = { done: "✓", waits: "◔", refused: "✕", declined: "✕", unclear: "?" };
 
@@ -114,8 +114,9 @@ export function Result({ deed: first, changed, again }) {
       ${owner && html`<${Do} href=${to(["customers", owner.account])}>${owner.name}</${Do}>`}
       <${Do} href=${to(["deeds", deed.id])}>${say("the-deed")}</${Do}>
       ${kind.startsWith("switches") && html`<${Do} href=${to(["switches"])}>${say("screen-switches")}</${Do}>`}
+      ${/^(reviews|risk)-/.test(kind) && html`<${Do} href=${to([kind.startsWith("risk") ? "rules" : "reviews"])}>${say(kind.startsWith("risk") ? "screen-rules" : "screen-reviews")}</${Do}>`}
       ${/^(keys|webhooks)/.test(kind) && html`<${Do} href=${to(["programs"])}>${say("screen-programs")}</${Do}>`}
       ${isApplication && html`<${Do} href=${to(["applications"])}>${say("screen-applications")}</${Do}>`}
-      ${again && !ONCE.includes(kind) && !isApplication && html`<button onClick=${again}>${say("one-more")}</button>`}
+      ${again && !ONCE.includes(kind) && !isApplication && !kind.startsWith("reviews") && html`<button onClick=${again}>${say("one-more")}</button>`}
     </p>`;
 }

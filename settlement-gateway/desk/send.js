@@ -64,7 +64,7 @@ export function Sending({ kind, reasons = kind, draft, asks, write = () => asks,
   };
   if (onlyReads()) return html`<p class="note">${say("only-reads")}</p>`;
   const sum = sums.amount_minor || sums.limit_minor || sums.corrected_minor;
-  const button = isBusy ? say("loading") : isUnclear ? say("ask-again") : say(`do-${kind}`, { sum: typeof sum === "number" ? money(sum, currency) : "" });
+  const button = isBusy ? say("loading") : isUnclear ? say("ask-again") : say(kind === "limits" && asks.body.by_score ? "follow-score" : `do-${kind}`, { sum: typeof sum === "number" ? money(sum, currency) : "" });
   // The buttons stay where they are when the gateway has judged.
   return html`<form onSubmit=${submit} noValidate>
     <fieldset class="plain" disabled=${Boolean(typed.sent)}>${children}

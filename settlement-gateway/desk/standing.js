@@ -4,10 +4,13 @@ import { html } from "/page/vendor/preact.js";
 import { has, say } from "/desk/words.js";
 
 /** The marks of the wallet, so that staff and caller speak of the same. */
-const MARKS = { settled: ["●●●", "sure"], submitted: ["◔", "wait"], header_only: ["◔", "wait"], contested: ["!", "wait"], provisional: ["!", "wait"] };
+const MARKS = { settled: ["●●●", "sure"], submitted: ["◔", "wait"], header_only: ["◔", "wait"], contested: ["!", "wait"], provisional: ["!", "wait"], held: ["◔", "wait"] };
 
 /** Whether a review decides it. */
 export const isReviewed = (standing) => standing === "contested" || standing === "provisional";
+
+/** The standing of a payment that was held for a review, unless it was paid. */
+export const reviewed = (state) => (state === "held" ? state : state && state !== "released" ? "unreleased" : undefined);
 
 /** Whether something is still to come. */
 export const isOpen = (standing) => standing !== "settled" && standing in MARKS;

@@ -323,6 +323,7 @@ pub async fn build(config: Config) -> Result<Application, BuildError> {
         dir: home.dir().to_path_buf(),
         backups: Mutex::default(),
         feed: crate::service::feed::Feed::default(),
+        risk: crate::service::risk::Shared::default(),
     });
     let epoch = Duration::from_secs(u64::from(network.definition().epoch_seconds));
     let people = people.map(|(listener, url, page)| {
@@ -542,20 +543,14 @@ impl Application {
         if let Some((listener, people)) = people {
             pages.spawn(serve(listener, people::router(people), pending()));
         }
-        let renewer = Renewer {
-            daemon: shared.daemon.clone(),
-            bank: bank.clone(),
-            journal: Arc::clone(&shared.journal),
-            register: Arc::clone(&shared.register),
-            number: shared.number,
-            monitor: Arc::clone(&shared.monitor),
-            every: tick,
-        };
+        let renewer = Renewer { app: Arc::clone(&shared), every: tick };
         let mut intakes = JoinSet::new();
         intakes.spawn(writes::run(Arc::clone(&shared)));
         intakes.spawn(renewer.run());
         intakes.spawn(own::run(Arc::clone(&shared)));
         intakes.spawn(crate::service::holds::run(Arc::clone(&shared)));
+        intakes.spawn(crate::service::risk::follow::run(Arc::clone(&shared)));
+        intakes.spawn(crate::service::risk::watch::run(Arc::clone(&shared)));
         intakes.spawn(crate::service::crashes::run(Arc::clone(&shared)));
         intakes.spawn(crate::service::feed::live::run(Arc::clone(&shared)));
         intakes.spawn(crate::webhooks::run(Arc::clone(&shared)));

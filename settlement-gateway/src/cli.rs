@@ -13,6 +13,7 @@ mod moment;
 mod payment;
 mod programs;
 mod rebuild;
+mod risk;
 mod run;
 mod setup;
 mod staff;
@@ -65,6 +66,9 @@ enum Command {
     Operate(accounts::OperateArgs),
     /// Set what a device may promise at any time, or list the limits. The device renews it by itself.
     Limit(limits::LimitArgs),
+    /// Scores and the limits that follow them, rules for payments, and reviews.
+    #[command(subcommand)]
+    Risk(risk::RiskCommand),
     /// Tell the phones of some accounts of their village's box, and let them pay for longer without the bank.
     Village(villages::VillageArgs),
     /// Invite somebody with a phone: prints a paper to hand over.
@@ -211,6 +215,7 @@ fn with_client(client: &Client, command: Command) -> Result<Report, Failure> {
         Command::Operate(args) => accounts::operate(client, &args),
         Command::Village(args) => villages::execute(client, &args),
         Command::Limit(args) => limits::execute(client, &args),
+        Command::Risk(command) => risk::execute(client, command),
         Command::Invite(args) => invitations::invite(client, &args),
         Command::Invitations { withdraw, why } => {
             invitations::list(&why.says(client), withdraw.as_deref())

@@ -9,6 +9,7 @@ use crate::store::Place;
 use crate::zone::Zone;
 use hundi_node::daemon::Bluetooth;
 use hundi_node::home::Home;
+use hundi_risk::limit::Tiers;
 use ipnet::IpNet;
 use postings::Column;
 use std::net::SocketAddr;
@@ -84,6 +85,8 @@ pub struct Desk {
     pub first_payment_after_h: u32,
     /// The calling code of phone numbers that are written without one.
     pub phone_country: u16,
+    /// The limit for each score.
+    pub limit_tiers: Tiers,
     /// What programs may do.
     pub programs: Programs,
 }
@@ -129,6 +132,7 @@ impl Default for Desk {
             posting_columns: Column::USUAL.to_vec(),
             first_payment_after_h: 0,
             phone_country: 91,
+            limit_tiers: Tiers::default(),
             programs: Programs::default(),
         }
     }

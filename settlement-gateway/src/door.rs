@@ -9,10 +9,12 @@ use crate::wire::deeds::REASON_HEADER;
 use crate::wire::programs::Key;
 use axum::RequestExt;
 use axum::extract::{DefaultBodyLimit, FromRequest, Path, Request};
-use axum::http::header;
+use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use hundi_node::api::described::{File, Routes, Schemas};
 use std::sync::Arc;
+use utoipa::openapi::RefOr;
+use utoipa::openapi::path::OperationBuilder;
 
 /// A route for each command of the staff. A layer around them says who asks.
 pub(crate) fn for_staff<S: Clone + Send + Sync + 'static>(app: &Arc<Service>) -> Routes<S> {
@@ -40,8 +42,9 @@ async fn of_staff(
     let reason = request.headers().get(REASON_HEADER).filter(|_| is_noted);
     let reason = reason.map(|said| String::from_utf8_lossy(said.as_bytes()).trim().to_owned());
     // Nothing else tells which program it was, or who has stopped the bank's payments or let a program in.
-    let is_grave =
-        ["/v1/switches", "/v1/keys", "/v1/webhooks"].iter().any(|it| command.path.starts_with(it));
+    let is_grave = ["/v1/switches", "/v1/keys", "/v1/webhooks", "/v1/risk", "/v1/reviews"]
+        .iter()
+        .any(|it| command.path.starts_with(it));
     let reason = match request.extensions().get::<Key>().filter(|_| is_noted) {
         Some(key) => Some(
             reason
@@ -85,6 +88,7 @@ where
     commands.iter().fold(Routes::guarded(), |all, command| {
         let told = |operation, schemas: &mut Schemas| {
             let operation = (command.told)(operation, schemas);
+            let operation = if command.waits.is_some() { may_wait(operation) } else { operation };
             if command.keyed.is_some() { key::describe(operation) } else { operation }
         };
         let app = Arc::clone(app);
@@ -92,7 +96,7 @@ where
             let app = Arc::clone(&app);
             async move {
                 match call(command, app, &mut request).await {
-                    Ok(call) => respond(command.gives_file, answer(command, call, request).await),
+                    Ok(call) => respond(command, answer(command, call, request).await),
                     Err(refused) => refused,
                 }
             }
@@ -115,10 +119,24 @@ async fn call<By: Caller>(
     Ok(Call { app, by, at, number: None })
 }
 
-fn respond(is_file: bool, answer: Result<Vec<u8>, Problem>) -> Response {
+/// Adds to what a route says of itself that the same answer may come as 202.
+fn may_wait(operation: OperationBuilder) -> OperationBuilder {
+    let operation = operation.build();
+    let Some(RefOr::T(mut done)) = operation.responses.responses.get("200").cloned() else {
+        return operation.into();
+    };
+    "Held for a review.".clone_into(&mut done.description);
+    OperationBuilder::from(operation).response("202", done)
+}
+
+fn respond<By: Caller>(command: &Command<By>, answer: Result<Vec<u8>, Problem>) -> Response {
     match answer {
-        Ok(file) if is_file => File(file).into_response(),
-        Ok(json) => ([(header::CONTENT_TYPE, "application/json")], json).into_response(),
+        Ok(file) if command.gives_file => File(file).into_response(),
+        Ok(json) => {
+            let waits = command.waits.is_some_and(|waits| waits(&json));
+            let status = if waits { StatusCode::ACCEPTED } else { StatusCode::OK };
+            (status, [(header::CONTENT_TYPE, "application/json")], json).into_response()
+        }
         Err(refused) => refused.into_response(),
     }
 }

@@ -37,13 +37,21 @@ pub(crate) struct Problem {
     detail: String,
     code: Option<&'static str>,
     missing: Vec<&'static str>,
+    rules: Box<[&'static str]>,
     /// After how long the same may be asked again.
     wait: Option<Duration>,
 }
 
 impl Problem {
     pub(crate) fn new(status: StatusCode, detail: impl ToString) -> Self {
-        Self { status, detail: detail.to_string(), code: None, missing: Vec::new(), wait: None }
+        Self {
+            status,
+            detail: detail.to_string(),
+            code: None,
+            missing: Vec::new(),
+            rules: Box::default(),
+            wait: None,
+        }
     }
 
     /// The same, for that reason.
@@ -59,6 +67,11 @@ impl Problem {
     /// The same, with names of what is missing.
     pub(crate) fn with_missing(self, missing: Vec<&'static str>) -> Self {
         Self { missing, ..self }
+    }
+
+    /// The same, with the names of the rules that a payment has met.
+    pub(crate) fn by_rules(self, rules: Box<[&'static str]>) -> Self {
+        Self { rules, ..self }
     }
 
     /// The same, with its sums as people read them.
@@ -140,6 +153,7 @@ impl Problem {
             detail: self.detail.clone(),
             code: self.code.map(str::to_owned),
             missing: self.missing.iter().map(|name| (*name).to_owned()).collect(),
+            rules: self.rules.iter().map(|name| (*name).to_owned()).collect(),
             request_id: id(),
         }
     }

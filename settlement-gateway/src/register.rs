@@ -26,6 +26,7 @@ pub(crate) mod passkeys;
 pub(crate) mod programs;
 pub(crate) mod push;
 pub(crate) mod recoveries;
+pub(crate) mod risk;
 pub mod rows;
 pub(crate) mod rules;
 pub(crate) mod sales;

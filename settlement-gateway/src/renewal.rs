@@ -6,9 +6,10 @@
 use crate::bank::handle::{AskBankError, BankHandle};
 use crate::clock::now;
 use crate::limits::{RENEWALS_AT_ONCE, WAITING_AT_ONCE};
-use crate::monitor::Monitor;
 use crate::register::{Register, guardians, if_migrated, switches, villages};
-use crate::store::{JournalStore, StoreError};
+use crate::service::Service;
+use crate::service::risk::follow;
+use crate::store::StoreError;
 use crate::wire::guardians::Allowance;
 use crate::wire::villages::Village;
 use hundi_journal::bank::Bank;
@@ -17,11 +18,10 @@ use hundi_journal::input::Input;
 use hundi_journal::output::Notification;
 use hundi_journal::renewal::{Renewal, Standing, Stretch};
 use hundi_ledger::codec::Text;
-use hundi_ledger::id::{BankNumber, PublicKey};
+use hundi_ledger::id::PublicKey;
 use hundi_ledger::limits::NAME_BYTES_MAX;
 use hundi_ledger::money::{Amount, Currency};
 use hundi_ledger::record::entry::Kind;
-use hundi_node::daemon::Daemon;
 use hundi_node::money::decimals;
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
@@ -100,12 +100,7 @@ fn note(asked: &mut BTreeMap<PublicKey, Wish>, author: PublicKey, wish: Wish) {
 /// See the module.
 #[derive(Debug)]
 pub(crate) struct Renewer {
-    pub(crate) daemon: Daemon,
-    pub(crate) bank: BankHandle,
-    pub(crate) journal: Arc<dyn JournalStore>,
-    pub(crate) register: Arc<dyn Register>,
-    pub(crate) number: BankNumber,
-    pub(crate) monitor: Arc<Monitor>,
+    pub(crate) app: Arc<Service>,
     /// How often some of those who wait are looked at.
     pub(crate) every: Duration,
 }
@@ -118,7 +113,7 @@ impl Renewer {
         let (mut asked, mut knows_all) = (BTreeMap::new(), false);
         let mut next = Instant::now() + self.every;
         loop {
-            let lookout = &self.monitor.limits;
+            let lookout = &self.app.monitor.limits;
             // However often somebody else is heard of, those who wait have their turn.
             _ = tokio::time::timeout_at(next, lookout.wake.notified()).await;
             let Seen { moved: mut look_at, asked: wishes, mut here } =
@@ -138,10 +133,10 @@ impl Renewer {
                 let rest = waiting.iter().nth(WAITING_AT_ONCE).copied();
                 let rest = rest.map(|first| waiting.split_off(&first)).unwrap_or_default();
                 look_at.append(&mut mem::replace(&mut waiting, rest));
-                match self.daemon.ask(|engine, _| engine.peers()).await {
+                match self.app.daemon.ask(|engine, _| engine.peers()).await {
                     Ok(peers) => {
                         let authors = peers.into_iter().filter_map(|peer| peer.author);
-                        let own = authors.filter(|author| author.bank == self.number);
+                        let own = authors.filter(|author| author.bank == self.app.number);
                         here.extend(own.map(|author| author.key));
                     }
                     Err(_) => return,
@@ -164,7 +159,7 @@ impl Renewer {
     }
 
     async fn everybody(&self) -> Option<BTreeSet<PublicKey>> {
-        let journal = Arc::clone(&self.journal);
+        let journal = Arc::clone(&self.app.journal);
         let all = tokio::task::spawn_blocking(move || journal.standings(None)).await;
         let rows = all.map_err(|error| error.to_string());
         match rows.and_then(|rows| rows.map_err(|error| error.to_string())) {
@@ -189,7 +184,7 @@ impl Renewer {
     ) -> Result<Vec<PublicKey>, AskBankError> {
         let wishes = authors.iter().filter_map(|key| Some((*key, *asked.get(key)?)));
         let wishes: Vec<(PublicKey, Wish)> = wishes.collect();
-        let (journal, of) = (Arc::clone(&self.journal), authors.to_vec());
+        let (journal, of) = (Arc::clone(&self.app.journal), authors.to_vec());
         let read = tokio::task::spawn_blocking(move || {
             for (author, (_, sequence, limit)) in &wishes {
                 match journal.change_standing(author, |held| held.ask(*limit, *sequence)) {
@@ -222,7 +217,7 @@ impl Renewer {
         here: BTreeSet<PublicKey>,
     ) -> Result<Vec<PublicKey>, AskBankError> {
         let now = u32::try_from(now()).unwrap_or(u32::MAX);
-        let looked = self.bank.ask(move |bank| {
+        let looked = self.app.bank.ask(move |bank| {
             let (mut due, mut later) = (Vec::new(), Vec::new());
             for (author, standing) in rows {
                 let is_here = here.contains(&author);
@@ -240,10 +235,14 @@ impl Renewer {
         let (due, later) = looked.await?;
         let mut inputs = Vec::new();
         for (author, standing, is_here) in due {
-            inputs.push(renewal(&self.bank, &self.register, author, standing, is_here).await?);
+            // Whoever does not know today's score grants nothing yet.
+            let Ok(standing) = follow::renewed(&self.app, author, standing).await else { continue };
+            inputs.push(
+                renewal(&self.app.bank, &self.app.register, author, standing, is_here).await?,
+            );
         }
         if !inputs.is_empty() {
-            self.bank.handle(inputs).await?;
+            self.app.bank.handle(inputs).await?;
         }
         Ok(later)
     }

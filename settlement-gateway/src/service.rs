@@ -46,6 +46,7 @@ pub(crate) mod payments;
 mod promises;
 pub(crate) mod push;
 mod receipts;
+pub(crate) mod risk;
 pub(crate) mod sales;
 mod search;
 mod shops_and_wards;
@@ -113,6 +114,7 @@ pub(crate) static COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
         payments::commands(),
         promises::commands(),
         receipts::commands(),
+        risk::commands(),
         search::commands(),
         shops_and_wards::commands(),
         staff::commands(),
@@ -145,6 +147,7 @@ pub(crate) struct Service {
     pub(crate) desk: Desk,
     pub(crate) counter: customer::memory::Counter,
     pub(crate) feed: feed::Feed,
+    pub(crate) risk: risk::Shared,
     /// The gateway's directory.
     pub(crate) dir: PathBuf,
     /// Held by who makes a backup.

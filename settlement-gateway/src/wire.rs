@@ -26,6 +26,7 @@ pub mod limits;
 pub mod passkeys;
 pub mod payments;
 pub mod programs;
+pub mod risk;
 pub mod rules;
 pub mod staff;
 pub mod status;
@@ -53,6 +54,9 @@ pub struct Problem {
     /// What readiness lacks.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub missing: Vec<String>,
+    /// The bank's rules that a payment has met.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub rules: Vec<String>,
     /// What the log has the request under.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request_id: Option<String>,

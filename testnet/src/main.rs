@@ -14,6 +14,7 @@ use hundi_testnet::power_cut::writer::{Hold, WriterOptions, write_until_stopped}
 use hundi_testnet::power_cut::{self, StoreKind};
 use hundi_testnet::sim::command::{SimArgs, SimError, follow, sim};
 use hundi_testnet::sim::limits::weeks;
+use hundi_testnet::sim::risk;
 use hundi_testnet::sync_peer;
 use hundi_testnet::town::report::Report;
 use hundi_town::command::{
@@ -70,6 +71,8 @@ enum Command {
     /// For how many hours people have no limit, by how they reach their bank: whole devices and a bank live for three
     /// weeks on virtual time.
     Limits(LimitsArgs),
+    /// What limits by the score save and cost: made-up people and a real bank live for half a year, in several ways.
+    Risk(RiskArgs),
     /// One side of a sync session on standard input and output, to try another implementation
     /// against.
     ///
@@ -106,6 +109,22 @@ struct LimitsArgs {
     /// Runs of every life, each with a seed of its own.
     #[arg(long, value_name = "N", default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..=10_000))]
     seeds: u64,
+}
+
+#[derive(Debug, Args)]
+struct RiskArgs {
+    /// Print exactly one JSON object on standard output instead of the tables.
+    #[arg(long)]
+    json: bool,
+    /// People of the town.
+    #[arg(long, value_name = "N", default_value_t = 1_500, value_parser = clap::value_parser!(u32).range(1..=10_000))]
+    people: u32,
+    /// What they follow from.
+    #[arg(long, value_name = "N", default_value_t = 1)]
+    seed: u64,
+    /// Write the cases that a card is learned from to this CSV file.
+    #[arg(long, value_name = "FILE")]
+    cases: Option<PathBuf>,
 }
 
 #[derive(Debug, Subcommand)]
@@ -241,6 +260,9 @@ fn main() -> ExitCode {
         Command::StoreWriter(args) => store_writer(args),
         Command::Sim(args) => simulate(&args),
         Command::Limits(args) => finish(args.json, weeks(args.seeds)),
+        Command::Risk(args) => {
+            finish(args.json, risk::compare(args.people, args.seed, args.cases.as_deref()))
+        }
         Command::SyncPeer => sync_peer(),
     }
 }

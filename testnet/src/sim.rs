@@ -35,6 +35,7 @@ mod random;
 pub mod replay;
 pub mod report;
 mod restore;
+pub mod risk;
 pub mod scenario;
 mod schedule;
 mod setup;

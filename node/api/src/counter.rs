@@ -158,6 +158,26 @@ pub struct Pay {
     /// before a new limit can take the money. They are no part of what a key stands for.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub entries: Vec<String>,
+    /// Where the payer is, for a bank that compares it with the shop's place. It is not kept.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub place: Option<Place>,
+    /// Whether the bank may hold it for a review. Then the answer is 202, and the payee does not have the money yet.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub may_wait: bool,
+    /// For how long, seconds: three days when not given, and at most.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wait_s: Option<u64>,
+}
+
+/// Somewhere on earth, in degrees.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields)]
+pub struct Place {
+    /// North of the equator.
+    pub latitude: f64,
+    /// East of Greenwich.
+    pub longitude: f64,
 }
 
 /// Pays what somebody has asked for.
@@ -167,6 +187,9 @@ pub struct Accept {
     /// As [`Pay::entries`].
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub entries: Vec<String>,
+    /// As [`Pay::place`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub place: Option<Place>,
 }
 
 /// Gives back what was received.
@@ -209,6 +232,39 @@ pub struct Payment {
     /// Whether it is a share of a sum that several pay together, or that sum. Nobody gives it back.
     #[serde(default, skip_serializing_if = "core::ops::Not::not")]
     pub is_shared: bool,
+    /// What became of it, if the bank has held it for a review.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub review: Option<Waiting>,
+}
+
+/// A payment that waits for a review, or did.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
+#[cfg_attr(feature = "describe", schema(as = PaymentReview))]
+pub struct Waiting {
+    /// How far it is.
+    pub state: Waited,
+    /// When it returns by itself, unless it was released.
+    pub until: u64,
+    /// Why it was held, in English.
+    pub reasons: Vec<String>,
+}
+
+/// What has become of such a payment. With the last three the money returns.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
+#[serde(rename_all = "snake_case")]
+pub enum Waited {
+    /// The bank has the money.
+    Held,
+    /// The payee has it.
+    Released,
+    /// The bank has said no.
+    Declined,
+    /// Its payer has taken it back.
+    Withdrawn,
+    /// Nobody has decided in time.
+    Expired,
 }
 
 /// Whom a number, a code or a name belongs to: to be compared before paying.
@@ -231,6 +287,9 @@ pub struct Payee {
     /// Whether the bank has checked that this is the shop of that name.
     #[serde(default)]
     pub is_shop: bool,
+    /// Whether the bank wants to know where a payer is: [`Pay::place`].
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub asks_place: bool,
 }
 
 /// Asks somebody for money.

@@ -104,6 +104,9 @@ pub struct Account {
     /// How many times longer a wallet waits before it asks again, because many are open.
     #[serde(default)]
     pub pace: usize,
+    /// Whether the bank wants to know where the phone is when it pays a shop from the account.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub asks_place: bool,
 }
 
 /// Where a browser is told while the wallet is closed, as it says that itself.

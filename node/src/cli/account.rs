@@ -139,6 +139,7 @@ mod tests {
             off: Default::default(),
             near: None,
             pace: 1,
+            asks_place: false,
             account: String::new(),
             name: "Asha\r\n".to_owned(),
             currency: "INR".to_owned(),

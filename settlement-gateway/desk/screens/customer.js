@@ -11,6 +11,7 @@ import { Do, Facts, Moment, Offer, Tabs, Title, given } from "/desk/parts.js";
 import { Payments } from "/desk/payments.js";
 import { holdings } from "/desk/purse.js";
 import { Refusals } from "/desk/refusals.js";
+import { Risk } from "/desk/risk.js";
 import { CallsOf } from "/desk/screens/calls.js";
 import { DeedList } from "/desk/screens/deeds.js";
 import { Statement } from "/desk/statement.js";
@@ -18,7 +19,7 @@ import { today } from "/desk/when.js";
 import { say } from "/desk/words.js";
 
 const EVERY_MS = 10_000;
-const PARTS = { __proto__: null, payments: Payments, details: Details, devices: Devices, statement: Statement, refusals: Refusals, calls: CallsOf, deeds: DeedList };
+const PARTS = { __proto__: null, payments: Payments, details: Details, devices: Devices, risk: Risk, statement: Statement, refusals: Refusals, calls: CallsOf, deeds: DeedList };
 
 function Deeds({ owner, paused }) {
   const { account, name, closed, shop } = owner;

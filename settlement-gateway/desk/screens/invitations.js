@@ -29,7 +29,7 @@ export function Invitations({ me }) {
   const sorted = (all) => all.map((it, id) => ({ ...it, id })).sort((a, b) => rank(a) - rank(b) || b.expires - a.expires);
   const columns = [
     { name: say("field-name"), kind: "main", show: (it) => it.name },
-    { name: say("field-limit_minor"), kind: "sum", show: (it) => money(it.limit_minor, it.currency) },
+    { name: say("field-limit_minor"), kind: "sum", show: (it) => (it.by_score ? say("by-score") : money(it.limit_minor, it.currency)) },
     { name: say("field-fund_minor"), kind: "sum", show: (it) => it.fund_minor > 0 && money(it.fund_minor, it.currency) },
     { name: say("state"), kind: "wide", show: (it) => html`<${Stage} of=${it} />` },
     { name: say("can-do"), kind: "wide", show: (it) => isOpen(it) && html`<${Offer} kind="invitations-withdraw" name=${it.name} />` },

@@ -6,7 +6,7 @@ import { useData } from "/desk/data.js";
 import { Customer, useOwner } from "/desk/owner.js";
 import { Do, Exact, Facts, Moment, Title, given } from "/desk/parts.js";
 import { OnPhones } from "/desk/phones.js";
-import { Standing, isOpen, isReviewed, told } from "/desk/standing.js";
+import { Standing, isOpen, isReviewed, reviewed, told } from "/desk/standing.js";
 import { dateOf, weekday } from "/desk/when.js";
 import { money, say } from "/desk/words.js";
 
@@ -19,28 +19,33 @@ const ONLINE = 32;
 
 export const Payment = ({ place }) => (place.path[1]?.length === ONLINE ? html`<${Online} place=${place} />` : html`<${Signed} place=${place} />`);
 
-/** One that was final at once. */
+/** Whoever calls about a payment may dispute it: that counts against the other side. */
+const Dispute = ({ id, sides }) => html`<p class="buttons">${sides.filter(Boolean).map(({ account, name }) => html`<${Do} href=${to(["do", "accounts-dispute"], { account, payment: id })}>${say("dispute-against", { name })}</${Do}>`)}</p>`;
+
+/** One from an account. */
 function Online({ place }) {
   const asked = useData(at(["operations", place.path[1]]), EVERY_MS);
   const paid = asked.data;
   const payer = useOwner({ account: paid?.from }).data;
   // What the staff has moved has the number of its deed.
   const moved = useData(at(["deeds", place.path[1]]));
+  const unpaid = reviewed(paid?.review?.state);
   const isKnown = payer && (moved.data || moved.problem);
   const sum = paid && money(paid.amount_minor, paid.currency);
   return html`<${Title} text=${sum ? say("payment-of", { sum }) : say("payment")} />
-    ${given(asked, () => isKnown && html`<p class="where"><${Standing} of="settled" /></p>
+    ${given(asked, () => isKnown && html`<p class="where"><${Standing} of=${unpaid ?? "settled"} /></p>
       <p class="lead">${moved.data
         ? html`<a href=${to(["deeds", paid.id])}>${moved.data.by ? say("staff-moved", { name: moved.data.by_name }) : say("machine-moved")}</a>`
-        : say("online-paid", { payer: payer.name, payee: paid.to_name })}</p>
+        : say(`online-${unpaid ?? "paid"}`, { payer: payer.name, payee: paid.to_name })}</p>
       <${Facts} of=${[
         [say("from"), html`<${Customer} account=${paid.from} />`],
         [say("to"), html`<${Customer} account=${paid.to} />`],
         [say("when"), html`<${Moment} at=${paid.at} />`],
         [say("field-memo"), paid.memo],
         [say("refunded"), paid.returned_minor > 0 && money(paid.returned_minor, paid.currency)],
+        [say("why-held"), paid.review?.reasons.join("; ")],
         [say("payment-id"), html`<${Exact} text=${paid.id} copies />`],
-      ]} />`)}`;
+      ]} />${!unpaid && html`<${Dispute} id=${paid.id} sides=${[payer, { account: paid.to, name: paid.to_name }]} />`}`)}`;
 }
 
 function Signed({ place }) {
@@ -88,5 +93,5 @@ function Answer({ entry, device, payer, payee, caller }) {
       [say("original"), entry.original && html`<a href=${to(["payments", entry.original])}>${say("the-original")}</a>`],
       [say("from-device"), html`<a href=${to(["devices", entry.author])}><${Exact} text=${entry.author} /></a>`],
       [say("payment-id"), html`<${Exact} text=${entry.id} copies />`],
-    ]} />`;
+    ]} /><${Dispute} id=${entry.id} sides=${[payer, payee]} />`;
 }

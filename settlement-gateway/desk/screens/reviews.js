@@ -1,9 +1,10 @@
-// Reviews of devices that promised the same money twice.
+// Reviews: of devices that promised the same money twice, and of payments.
 
 import { html } from "/page/vendor/preact.js";
 import { at, to } from "/desk/address.js";
 import { useData } from "/desk/data.js";
 import { Moment, Title, given, short } from "/desk/parts.js";
+import { ReviewList } from "/desk/risk.js";
 import { Table } from "/desk/table.js";
 import { bankTime, isDue } from "/desk/tasks.js";
 import { now } from "/desk/when.js";
@@ -32,7 +33,9 @@ export function Reviews() {
     { name: say("opened"), show: (it) => html`<${Moment} at=${it.opened} />` },
     { name: say("state"), kind: "wide", show: (it) => html`<${Stage} of=${it} />` },
   ];
-  return html`<${Title} text=${say("screen-reviews")} /><p class="soft">${say("about-reviews")}</p><${BankTime} />
+  return html`<${Title} text=${say("screen-reviews")} />
+    <h2>${say("payment-reviews")}</h2><${ReviewList} />
+    <h2>${say("device-reviews")}</h2><p class="soft">${say("about-reviews")}</p><${BankTime} />
     ${given(asked, ({ cases }) => html`<${Table} label=${say("screen-reviews")} rows=${[...cases].sort((a, b) => rank(a) - rank(b) || b.opened - a.opened)} columns=${columns}
       href=${(it) => to(["reviews", it.author])} empty=${say("no-reviews")} />`)}`;
 }

@@ -152,7 +152,18 @@ impl Unread {
 impl Held {
     /// Whether a share was paid in, whatever became of it.
     pub fn has_share(&self, number: usize) -> bool {
-        self.line(self.pot.share(number)).is_some()
+        self.has(self.pot.share(number))
+    }
+
+    /// Whether something was paid in under a reference, whatever became of it.
+    pub fn has(&self, reference: [u8; 16]) -> bool {
+        self.line(reference).is_some()
+    }
+
+    /// The transfer that passes on a sum which was paid in whole, under that reference and as no share.
+    pub fn releasing(&self, terms: &Terms, reference: [u8; 16]) -> Option<Operation> {
+        let paid = self.line(reference)?.change;
+        self.passing(terms).filter(|it| i128::from(it.amount.minor()) == paid)
     }
 
     /// Whether the sum was passed on, by this attempt or another.

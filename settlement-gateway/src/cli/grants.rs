@@ -134,7 +134,8 @@ pub(super) fn render(device: &Device) -> Result<Report, Failure> {
     let open = || grants().filter(|grant| !grant.closed && !grant.ended && now <= grant.expiry);
     if let Some(DeviceLimit { limit, ended }) = &device.standing {
         let in_force = limit.in_force_minor;
-        shown += &format!("limit   {} at any time\n", show(in_force, currency));
+        let by = if limit.by_score { ", by the score" } else { "" };
+        shown += &format!("limit   {} at any time{by}\n", show(in_force, currency));
         if let Some(allowance) = limit.guardian.as_ref().filter(|_| device.frozen.is_none()) {
             let set = show(limit.limit_minor, currency);
             shown += &format!("        {}, and {set} was set\n", allowed(allowance, currency));

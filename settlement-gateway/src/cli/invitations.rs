@@ -1,7 +1,7 @@
 //! `invite`, `invitations`, `confirm`: phones that join with a paper and six digits.
 
 use super::why::Why;
-use super::{accounts, or_unclear};
+use super::{accounts, limits, or_unclear};
 use anyhow::{Context, anyhow};
 use clap::Args;
 use hundi_gateway::wire::accounts::{Account, Accounts};
@@ -11,6 +11,7 @@ use hundi_gateway::wire::invitations::{
 use hundi_gateway::wire::staff::Me;
 use hundi_gateway::words::show_moment;
 use hundi_gateway::zone::Zone;
+use hundi_ledger::money::Currency;
 use hundi_node::client::Client;
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::home::replace_private;
@@ -32,7 +33,8 @@ pub(crate) struct InviteArgs {
     /// For another phone of a customer, as after a lost one: the account's number, and no name.
     #[arg(long, conflicts_with_all = ["name", "currency"])]
     account: Option<String>,
-    /// What the phone may promise at any time, in major units. With 0 it can only be paid.
+    /// What the phone may promise at any time, in major units. With 0 it can only be paid; with
+    /// `score` the limit follows the customer's score.
     #[arg(long, default_value = "0", allow_negative_numbers = true)]
     limit: String,
     /// How much to pay in when the phone joins, in major units.
@@ -63,11 +65,13 @@ pub(super) fn invite(client: &Client, args: &InviteArgs) -> Result<Report, Failu
         }
     };
     let minor = |typed: &str| parse_amount(typed, currency).map_err(Failure::usage);
+    let limit_minor = limits::parse_limit(&args.limit, currency)?;
     let body = Invite {
         name: args.name.clone(),
         account: args.account.clone(),
         currency: args.currency.as_ref().map(|_| currency.code()),
-        limit_minor: minor(&args.limit)?.minor(),
+        limit_minor,
+        by_score: limit_minor.is_none(),
         fund_minor: minor(&args.fund)?.minor(),
         show_name: !args.hide_name,
     };
@@ -116,6 +120,10 @@ pub(super) fn invite(client: &Client, args: &InviteArgs) -> Result<Report, Failu
     Ok(Report::answered(shown, &invited))
 }
 
+fn limit(of: &Invitation, currency: Currency) -> String {
+    if of.by_score { "by the score".to_owned() } else { show(of.limit_minor, currency) }
+}
+
 pub(super) fn list(client: &Client, withdraw: Option<&str>) -> Result<Report, Failure> {
     let answer: Invitations = match withdraw {
         Some(name) => client
@@ -135,7 +143,7 @@ pub(super) fn list(client: &Client, withdraw: Option<&str>) -> Result<Report, Fa
                 format!("nobody has come; {until} {}", show_moment(row.expires))
             }
         };
-        let (limit, fund) = (show(row.limit_minor, currency), show(row.fund_minor, currency));
+        let (limit, fund) = (limit(row, currency), show(row.fund_minor, currency));
         shown += &format!("{}\n  {how}\n  limit {limit}, begins with {fund}\n", row.name);
         if let Some(author) = &row.author {
             let account = row.account.as_deref().unwrap_or("-");
@@ -163,9 +171,9 @@ pub(super) fn confirm(client: &Client, digits: &[String]) -> Result<Report, Fail
     let shown = format!(
         "{} has joined: limit {}, begins with {}\naccount {account}\n{}",
         guest.name,
-        show(guest.limit_minor, currency),
+        limit(&guest, currency),
         show(guest.fund_minor, currency),
-        if is_empty && guest.limit_minor > 0 {
+        if is_empty && (guest.by_score || guest.limit_minor > 0) {
             "The account is empty. Once it has money, the limit holds, and payers read the name.\n"
         } else {
             ""

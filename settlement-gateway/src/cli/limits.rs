@@ -5,6 +5,7 @@ use super::{accounts, grants};
 use clap::Args;
 use hundi_gateway::wire::grants::Device;
 use hundi_gateway::wire::limits::{Limits, SetLimit};
+use hundi_ledger::money::Currency;
 use hundi_node::client::{Client, ClientError};
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::money::{parse_amount, parse_currency, show};
@@ -13,7 +14,8 @@ use hundi_node::money::{parse_amount, parse_currency, show};
 pub(crate) struct LimitArgs {
     /// The device's author, as `hundi id` prints it. Without it, the command lists all limits.
     author: Option<String>,
-    /// What it may promise at any time, in major units; 0 ends the limit.
+    /// What it may promise at any time, in major units; 0 ends the limit, and `score` has it follow the
+    /// customer's score.
     limit: Option<String>,
     /// The number of the account that it pays from; needed for a device that is new.
     #[arg(long, requires = "limit")]
@@ -47,15 +49,24 @@ pub(super) fn execute(client: &Client, args: &LimitArgs) -> Result<Report, Failu
             parse_currency(&held.currency).map_err(Failure::lacks)?
         }
     };
-    let limit = parse_amount(limit, currency).map_err(Failure::usage)?;
+    let limit_minor = parse_limit(limit, currency)?;
     let body = SetLimit {
         author: author.to_string(),
-        limit_minor: limit.minor(),
+        limit_minor,
+        by_score: limit_minor.is_none(),
         account: args.account.clone(),
         sealing_key: sealing.map(|sealing| sealing.to_string()),
         show_name: args.show_name,
     };
     grants::render(&args.why.says(client).post("/v1/limits", &body)?)
+}
+
+/// A limit in minor units; none follows the score.
+pub(super) fn parse_limit(typed: &str, currency: Currency) -> Result<Option<u64>, Failure> {
+    if typed.trim().eq_ignore_ascii_case("score") {
+        return Ok(None);
+    }
+    Ok(Some(parse_amount(typed, currency).map_err(Failure::usage)?.minor()))
 }
 
 fn list(client: &Client) -> Result<Report, Failure> {
@@ -67,6 +78,9 @@ fn list(client: &Client) -> Result<Report, Failure> {
         let frozen = if row.frozen { ", frozen" } else { "" };
         let limit = show(row.limit.limit_minor, currency);
         shown += &format!("{name}{frozen}\n  {}\n  limit {limit}", row.author);
+        if row.limit.by_score {
+            shown += " by the score";
+        }
         if let Some(allowance) = &row.limit.guardian {
             shown += &format!(", {}", grants::allowed(allowance, currency));
         }

@@ -45,7 +45,7 @@ pub struct Key {
 }
 
 /// Everything that can be set.
-pub const KEYS: [Key; 37] = [
+pub const KEYS: [Key; 38] = [
     Key {
         name: "profile",
         allowed: "bank, or demo for a bank whose secrets are in files",
@@ -170,6 +170,11 @@ pub const KEYS: [Key; 37] = [
                 if text == "same" { None } else { Some(text.parse().ok()?) };
             Some(())
         },
+    },
+    Key {
+        name: "limit_tiers",
+        allowed: "two or more of SCORE:LIMIT, with scores that rise up to 1 and limits that fall",
+        set: |it, text| text.parse().ok().map(|value| it.desk.limit_tiers = value),
     },
     Key {
         name: "posting_columns",
@@ -546,6 +551,7 @@ mod tests {
                 "listen" | "api" | "monitoring" | "people" | "reach" | "peers" => "127.0.0.1:9",
                 "webhook_networks" => "10.1.0.0/16, 10.2.0.1",
                 "posting_columns" => "date,amount",
+                "limit_tiers" => "0.5:900, 1:50",
                 "people_url" | "desk_url" | "origins" => "https://pay.example.org",
                 "time_zone" => "Asia/Kolkata",
                 "mdns" => "false",

@@ -10,9 +10,10 @@ use crate::service::customer::{devices, requests};
 use crate::service::grants::stop_lost;
 use crate::service::moved::{Known, moved};
 use crate::service::push::{self, Wish};
-use crate::service::{accounts, parse, payments, sales, switches};
+use crate::service::{accounts, parse, payments, risk, sales, switches};
 use crate::store::{AccountRow, StoreError};
 use crate::wire::payments::Payments;
+use crate::wire::risk::Told;
 use crate::wire::switches::Switch;
 use axum::Json;
 use axum::extract::State;
@@ -108,6 +109,15 @@ pub(super) async fn requests(
 ) -> Result<Json<Requests>, Problem> {
     let (_, customer) = asks(&people, &question).await?;
     requests::waiting(&people.app, customer).await.map(Json)
+}
+
+/// Why the phone's limit is what it is.
+pub(super) async fn limit(
+    State(people): Here,
+    Body(question): Body<Question>,
+) -> Result<Json<Told>, Problem> {
+    let (author, customer) = asks(&people, &question).await?;
+    risk::tell(&people.app, author, customer, row(&people, customer).await?).await.map(Json)
 }
 
 async fn row(people: &People, customer: CustomerId) -> Result<AccountRow, Problem> {
@@ -247,5 +257,17 @@ async fn tell(
     let off = switches::of(app, customer, None).await?.into_iter().filter_map(named);
     let off = off.chain(paused.map(|_| ("paused".to_owned(), String::new()))).collect();
     let pace = people.door.connected().div_ceil(AT_FULL_PACE).max(1);
-    Ok(Json(Account { account, name, currency, balance_minor, devices, lines, near, off, pace }))
+    let asks_place = risk::asks_place(app, None).await?;
+    Ok(Json(Account {
+        account,
+        name,
+        currency,
+        balance_minor,
+        devices,
+        lines,
+        near,
+        off,
+        pace,
+        asks_place,
+    }))
 }

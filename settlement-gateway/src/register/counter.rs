@@ -156,6 +156,23 @@ pub(crate) fn returns(
     Ok(found.into_iter().next().and_then(|mut row| row.bytes()))
 }
 
+/// Notes of which transfer a part is that the bank itself gives back.
+pub(crate) fn note_part(
+    register: &dyn Register,
+    transfer: &[u8; 16],
+    part: u8,
+) -> Result<(), StoreError> {
+    let reference = part_of(transfer, part);
+    let row = vec![
+        (*transfer).into(),
+        u64::from(part).into(),
+        reference.into(),
+        reference.into(),
+        0.into(),
+    ];
+    register.change(&[(TAKE_PART, row)]).map(drop)
+}
+
 /// A request has given nothing back: its part is free again.
 pub(crate) fn leave_part(register: &dyn Register, key: [u8; 16]) -> Result<(), StoreError> {
     register.change(&[(LEAVE_PART, vec![key.into()])]).map(drop)

@@ -12,7 +12,7 @@ use std::cmp::Reverse;
 const ERASED: &str = "Erased customer";
 
 /// Fields of requests and answers that tell of a person. The first seven may stand in reasons, too.
-const PERSONAL: [&str; 13] = [
+const PERSONAL: [&str; 15] = [
     "name",
     "phone",
     "email",
@@ -26,6 +26,8 @@ const PERSONAL: [&str; 13] = [
     "labels",
     "guardian",
     "wards",
+    "note",
+    "place",
 ];
 
 const BY_ACCOUNT: [&str; 3] = [

@@ -1,9 +1,10 @@
 //! The terms under which money is held ([`hundi_journal::hold`]), and who is asked for a share. They name accounts, and nobody.
 
-use super::Register;
 use super::drawers::Drawer;
 use super::feed::Notice;
+use super::{Register, risk};
 use crate::store::StoreError;
+use crate::wire::risk::Review;
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::{Pot, SHARES_MAX, Terms};
 use hundi_journal::input::part_of;
@@ -35,6 +36,9 @@ pub(crate) struct Hold {
     pub(crate) shares: Vec<Share>,
     /// The account of who has ended it.
     pub(crate) refused_by: Option<[u8; 16]>,
+    /// Whether it is one payment that waits for a review: nobody is asked for its share, and the bank refuses as the pot.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_payment: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -99,6 +103,17 @@ pub(crate) fn open(
         together.push(notice.adding()?);
     }
     register.change(&together).map(drop)
+}
+
+/// Keeps the terms of a payment that is about to wait, and its review, in the place of those of an attempt that has paid nothing.
+pub(crate) fn open_for_review(
+    register: &dyn Register,
+    hold: &Hold,
+    review: &Review,
+) -> Result<(), StoreError> {
+    let pot = hold.pot().account().0;
+    let terms = vec![HOLDS.forgetting(&pot), HOLDS.adding(&pot, Some(pot), hold)?];
+    register.change(&[terms, risk::keeping(review)?].concat()).map(drop)
 }
 
 /// The shares that an account may still be asked for.

@@ -2,6 +2,7 @@
 
 use super::Service;
 use crate::problem::Problem;
+use crate::register::risk;
 use crate::store::AccountRow;
 use hundi_journal::account::CustomerId;
 use hundi_ledger::id::AuthorId;
@@ -12,6 +13,7 @@ use serde_json::Value;
 enum Named {
     Account(CustomerId),
     Device(AuthorId),
+    Review(CustomerId),
 }
 
 fn named(path: &str, body: &Value) -> Option<Named> {
@@ -20,6 +22,9 @@ fn named(path: &str, body: &Value) -> Option<Named> {
     let account = part("/v1/accounts/").or_else(|| field("account"));
     if let Some(account) = account.and_then(|it| pasted::parse(it).ok()) {
         return Some(Named::Account(account));
+    }
+    if let Some(review) = part("/v1/reviews/") {
+        return pasted::parse(review).ok().map(Named::Review);
     }
     let device = part("/v1/devices/").or_else(|| part("/v1/cases/")).or_else(|| field("author"));
     device.and_then(|it| pasted::parse(it).ok()).map(Named::Device)
@@ -30,10 +35,18 @@ pub(super) async fn accounts<'r>(
     app: &Service,
     requests: impl IntoIterator<Item = (&'r str, &'r Value)>,
 ) -> Result<Vec<Option<(CustomerId, AccountRow)>>, Problem> {
-    let named: Vec<_> = requests.into_iter().map(|(path, body)| named(path, body)).collect();
+    let mut named: Vec<_> = requests.into_iter().map(|(path, body)| named(path, body)).collect();
+    for named in &mut named {
+        if let Some(Named::Review(id)) = *named {
+            let review =
+                app.registered(move |register| risk::review(register, &id.to_string())).await?;
+            *named = review.and_then(|it| it.account.parse().ok()).map(Named::Account);
+        }
+    }
     let customers = app.bank.ask(move |bank| {
         let customer = |named| match named {
             Named::Account(customer) => Some(customer),
+            Named::Review(_) => None,
             Named::Device(author) => {
                 let author = Some(author).filter(|author| author.bank == bank.number())?;
                 Some(bank.authors().get(&author.key)?.customer)

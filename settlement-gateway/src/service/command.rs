@@ -86,6 +86,8 @@ pub(crate) struct Command<By: Caller = Asker> {
     pub(crate) keyed: Option<Kind>,
     /// Whether a customer tries to pay by it: a refusal is kept, for whoever is asked about it.
     pub(crate) pays: bool,
+    /// Whether an answer says that it is taken and not done yet, where one can.
+    pub(crate) waits: Option<fn(&[u8]) -> bool>,
     /// Whether the staff asks for a change as it is: it is about nothing but a deed, a call, or a file that is only read.
     pub(crate) is_direct: bool,
     /// Whether it always takes two people. Else two decide about large sums alone.
@@ -230,6 +232,7 @@ impl<By: Caller> Command<By> {
             is_change: false,
             keyed: None,
             pays: false,
+            waits: None,
             judge: None,
             is_direct: false,
             takes_two: false,
@@ -278,6 +281,11 @@ impl Command<Me> {
     /// The same, by which a customer tries to pay.
     pub(super) fn pays(self) -> Self {
         Self { pays: true, ..self }
+    }
+
+    /// The same, which is not done yet with some answers.
+    pub(super) fn waits_if(self, waits: fn(&[u8]) -> bool) -> Self {
+        Self { waits: Some(waits), ..self }
     }
 }
 

@@ -127,7 +127,8 @@ pub(super) async fn show_author(app: &Service, id: AuthorId) -> Result<Device, P
     let Some((customer, currency, ended)) = known.await? else { return Ok(shown) };
     let guardian =
         app.registered(move |register| if_migrated(guardians::of_account(register, &customer)));
-    let limit = limits::render(&held, guardian.await?.as_ref(), currency);
+    let by_score = !super::risk::follow::among(app, &standing).await?.is_empty();
+    let limit = limits::render(&held, guardian.await?.as_ref(), currency, by_score);
     shown.standing = Some(DeviceLimit { limit, ended });
     Ok(shown)
 }

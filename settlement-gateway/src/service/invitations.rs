@@ -5,6 +5,7 @@ use super::holders::of_account;
 use super::{Service, accounts, amount, limits};
 use crate::clock::now;
 use crate::problem::Problem;
+use crate::register::risk;
 use crate::register::{INVITATION_SECONDS, Invitation, InvitationId, Register};
 use crate::wire::invitations::{
     Confirm, Invitation as Told, Invitations, Invite, Invited, WithdrawInvitation,
@@ -67,7 +68,7 @@ async fn invite(Call { app, .. }: Call, body: Invite) -> Result<Invited, Problem
         id: InvitationId::of(&secret),
         name,
         currency,
-        limit: amount(body.limit_minor)?,
+        limit: limits::wanted(body.limit_minor, body.by_score)?.unwrap_or_default(),
         fund: amount(body.fund_minor)?,
         shows_name: body.show_name,
         expires: now() + INVITATION_SECONDS,
@@ -78,11 +79,24 @@ async fn invite(Call { app, .. }: Call, body: Invite) -> Result<Invited, Problem
     let number = app.number;
     let bank = app.bank.ask(move |bank| bank.network().bank(number).map(|it| it.name.to_string()));
     let shown = Invited {
-        invitation: render(&app, &invitation, &BTreeSet::new()),
+        invitation: render(
+            &app,
+            &invitation,
+            &Known {
+                by_score: Some(invitation.id.0).filter(|_| body.by_score).into_iter().collect(),
+                ..Known::default()
+            },
+        ),
         bank: bank.await?,
         url: format!("{url}/#join={}", BASE32_NOPAD.encode(&secret)),
     };
-    app.registered(move |register| register.invite(&invitation)).await?;
+    let kept = app.registered(move |register| {
+        if body.by_score {
+            risk::invite(register, &invitation.id)?;
+        }
+        register.invite(&invitation)
+    });
+    kept.await?;
     Ok(shown)
 }
 
@@ -106,8 +120,8 @@ async fn read(app: &Service, window: &Window) -> Result<Invitations, Problem> {
     let held = held.into_iter().map(|it| (HEXLOWER.encode(&it.id.0), it)).collect();
     let (held, next) = window.of(held, |(id, _): &(String, _)| id)?;
     let held: Vec<Invitation> = held.into_iter().map(|(_, invitation)| invitation).collect();
-    let stopped = stopped(app, &held).await?;
-    let invitations = held.iter().map(|it| render(app, it, &stopped)).collect();
+    let known = known(app, &held).await?;
+    let invitations = held.iter().map(|it| render(app, it, &known)).collect();
     Ok(Invitations { invitations, next })
 }
 
@@ -144,7 +158,7 @@ async fn confirm(Call { app, .. }: Call, body: Confirm) -> Result<Told, Problem>
     let (invitation, guest) = match (waiting.as_slice(), done.first()) {
         ([invitation @ Invitation { guest: Some(guest), .. }], _) => (*invitation, guest),
         // Whoever got no answer asks once more.
-        ([], Some(done)) => return Ok(render(&app, done, &stopped(&app, &held).await?)),
+        ([], Some(done)) => return Ok(render(&app, done, &known(&app, &held).await?)),
         ([], None) => {
             let detail = "no phone that waits shows these digits: read them off its screen once more. \
                           `invitations` lists who has come";
@@ -157,8 +171,8 @@ async fn confirm(Call { app, .. }: Call, body: Confirm) -> Result<Told, Problem>
         }
     };
     let author = AuthorId { bank: app.number, key: guest.author };
-    let stopped = stopped(&app, std::slice::from_ref(invitation)).await?;
-    if stopped.contains(&author.key) {
+    let known = known(&app, std::slice::from_ref(invitation)).await?;
+    if known.stopped.contains(&author.key) {
         let detail = format!(
             "{} has joined with a phone that was stopped: nothing is paid in. Invite the right one anew",
             invitation.name
@@ -175,27 +189,36 @@ async fn confirm(Call { app, .. }: Call, body: Confirm) -> Result<Told, Problem>
         };
         app.bank.handle(vec![Input::Operate(operation)]).await?;
     }
-    if !invitation.limit.is_zero() {
-        limits::allow(&app, author, invitation.limit, Some(invitation.shows_name)).await?;
+    let limit = Some(invitation.limit).filter(|_| !known.by_score.contains(&invitation.id.0));
+    if limit.is_none_or(|it| !it.is_zero()) {
+        limits::allow(&app, author, limit, Some(invitation.shows_name)).await?;
     }
     let (id, at) = (invitation.id, now());
     app.registered(move |register| register.confirm(&id, at)).await?;
     let confirmed = Invitation { confirmed: Some(at), ..invitation.clone() };
-    Ok(render(&app, &confirmed, &stopped))
+    Ok(render(&app, &confirmed, &known))
 }
 
-/// Which of the guests' phones were reported lost, or stopped.
-async fn stopped(app: &Service, held: &[Invitation]) -> Result<BTreeSet<PublicKey>, Problem> {
+/// What is known of some invitations besides.
+#[derive(Default)]
+struct Known {
+    /// The guests' phones that were reported lost, or stopped.
+    stopped: BTreeSet<PublicKey>,
+    /// Those whose limits follow the score.
+    by_score: BTreeSet<[u8; 32]>,
+}
+
+async fn known(app: &Service, held: &[Invitation]) -> Result<Known, Problem> {
     let guests = held.iter().filter_map(|it| it.guest.as_ref());
     let mut keys: BTreeSet<PublicKey> = guests.map(|guest| guest.author).collect();
     let stopped = app.bank.ask(move |bank| {
         keys.retain(|key| bank.authors().get(key).is_some_and(|held| held.freeze.is_some()));
         keys
     });
-    Ok(stopped.await?)
+    Ok(Known { stopped: stopped.await?, by_score: app.registered(risk::invited).await? })
 }
 
-fn render(app: &Service, invitation: &Invitation, stopped: &BTreeSet<PublicKey>) -> Told {
+fn render(app: &Service, invitation: &Invitation, known: &Known) -> Told {
     let guest = invitation.guest.as_ref();
     let author = guest.map(|guest| AuthorId { bank: app.number, key: guest.author });
     let account = invitation.account.or(guest.map(|_| invitation.customer()));
@@ -203,12 +226,13 @@ fn render(app: &Service, invitation: &Invitation, stopped: &BTreeSet<PublicKey>)
         name: invitation.name.clone(),
         currency: invitation.currency.code(),
         limit_minor: invitation.limit.minor(),
+        by_score: known.by_score.contains(&invitation.id.0),
         fund_minor: invitation.fund.minor(),
         show_name: invitation.shows_name,
         expires: invitation.expires,
         account: account.map(|it| it.to_string()),
         author: author.map(|author| author.to_string()),
-        frozen: guest.is_some_and(|guest| stopped.contains(&guest.author)),
+        frozen: guest.is_some_and(|guest| known.stopped.contains(&guest.author)),
         joined: guest.map(|guest| guest.joined),
         confirmed: invitation.confirmed,
     }

@@ -1,6 +1,7 @@
 //! Standing limits: what a device may promise until somebody says otherwise.
 
 use super::command::{Call, Command, change, find};
+use super::risk::follow;
 use super::{Service, accounts, amount, grants, parse_author};
 use crate::problem::Problem;
 use crate::register::{guardians, if_migrated};
@@ -27,7 +28,7 @@ pub(super) fn commands() -> Vec<Command> {
 
 async fn set(Call { app, .. }: Call, body: SetLimit) -> Result<Device, Problem> {
     let author = parse_author(&app, &body.author)?;
-    let limit = amount(body.limit_minor)?;
+    let limit = wanted(body.limit_minor, body.by_score)?;
     if let Some(account) = &body.account {
         let (customer, row) = accounts::find(&app, account).await?;
         let sealing = body.sealing_key.as_deref();
@@ -38,11 +39,21 @@ async fn set(Call { app, .. }: Call, body: SetLimit) -> Result<Device, Problem> 
     grants::show_author(&app, author).await
 }
 
-/// Sets a standing limit of a device that is enrolled, and renews it at once.
+/// The limit that a request names; none is that of the score.
+pub(super) fn wanted(minor: Option<u64>, by_score: bool) -> Result<Option<Amount>, Problem> {
+    if minor.is_some() == by_score {
+        return Err(Problem::input(
+            "give either `limit_minor`, or `by_score` for a limit that follows the score",
+        ));
+    }
+    minor.map(amount).transpose()
+}
+
+/// Sets a standing limit of a device that is enrolled, and renews it at once. Without a sum it follows the score.
 pub(super) async fn allow(
     app: &Service,
     author: AuthorId,
-    limit: Amount,
+    limit: Option<Amount>,
     show_name: Option<bool>,
 ) -> Result<(), Problem> {
     let key = author.key;
@@ -60,10 +71,14 @@ pub(super) async fn allow(
         let detail = format!("{author} is not enrolled: give its account and sealing key, too");
         return Err(Problem::not_found(detail));
     };
-    if is_frozen && !limit.is_zero() {
+    if is_frozen && limit != Some(Amount::ZERO) {
         let detail = "this device was stopped, and gets no limit any more: invite a new phone to the account";
         return Err(Problem::conflict(detail));
     }
+    let limit = match limit {
+        Some(limit) => follow::end(app, key).await.map(|()| limit)?,
+        None => follow::begin(app, key).await?,
+    };
     let change = move |journal: &dyn JournalStore| {
         journal.change_standing(&key, |held| {
             // The old limit again is a no to a higher one: it brings none back that the customer has ended.
@@ -83,6 +98,7 @@ pub(super) async fn allow(
 /// Every device that has a limit, those first whose owners ask for more.
 async fn list(Call { app, .. }: Call, window: Window) -> Result<Limits, Problem> {
     let rows = read(&app, None).await?;
+    let by_score = follow::all(&app, &rows).await?;
     let known = app.registered(|register| {
         Ok((register.accounts()?, if_migrated(guardians::of_accounts(register))?))
     });
@@ -100,7 +116,12 @@ async fn list(Call { app, .. }: Call, window: Window) -> Result<Limits, Problem>
                 name: names.get(&author.customer).cloned(),
                 currency: author.currency.code(),
                 frozen: author.freeze.is_some(),
-                limit: render(&standing, allowances.get(&author.customer), author.currency),
+                limit: render(
+                    &standing,
+                    allowances.get(&author.customer),
+                    author.currency,
+                    by_score.contains(&key),
+                ),
             };
             limits.push((!asks, limit));
         }
@@ -124,11 +145,13 @@ pub(super) fn render(
     standing: &Standing,
     guardian: Option<&Allowance>,
     currency: Currency,
+    by_score: bool,
 ) -> StandingLimit {
     let wanted = standing.in_force();
     let most = guardian.and_then(|it| guarded(it, currency)).unwrap_or(Amount::MAX);
     StandingLimit {
         limit_minor: standing.limit.minor(),
+        by_score,
         shows_name: standing.is_named,
         in_force_minor: wanted.min(most).minor(),
         asked_minor: standing.unanswered().map(|wish| wish.minor()),

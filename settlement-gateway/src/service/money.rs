@@ -5,6 +5,7 @@
 //! knows every reference, and takes none twice.
 
 use super::customer::{Customer, allowed, open_account};
+use super::risk::screen::{Terms, screen};
 use super::{Service, transfers};
 use crate::bank::handle::AskBankError;
 use crate::problem::Problem;
@@ -29,6 +30,7 @@ pub(super) struct Transfer {
     pub(super) memo: Option<String>,
     /// Entries by which a device brings money of its limit back to the account for it.
     pub(super) recalled: Vec<Vec<u8>>,
+    pub(super) terms: Terms,
 }
 
 /// Pays, if the customer may; or says what was paid under the same reference before, whatever would be refused by now.
@@ -57,20 +59,28 @@ pub(super) async fn transfer(
         memo: paid.memo.clone(),
         refund: None,
         is_shared: false,
+        review: None,
     })
 }
 
-/// When it was moved; none if something was moved under its reference before.
+/// When it was paid; none if it waits for a review, or something was moved under its reference before.
 async fn move_now(app: &Service, me: &Customer, paid: &Transfer) -> Result<Option<u64>, Problem> {
-    let Transfer { reference, from, to, currency, amount, ref memo, ref recalled } = *paid;
+    let Transfer { reference, from, to, currency, amount, ref memo, ref recalled, .. } = *paid;
     // What was written to the first one stays.
     if memo.is_some() && transfers::made(app, reference).await?.is_some() {
         return Ok(None);
     }
     allowed::check(app, me, paid).await?;
-    let kind = OperationKind::Transfer { from, to };
+    let passed = match screen(app, me, paid).await {
+        Err(refused) if !refused.is_ours() => {
+            return allowed::take_back(app, me, paid).await.and(Err(refused));
+        }
+        passed => passed?,
+    };
+    let kind = OperationKind::Transfer { from, to: passed.held.map_or(to, |pot| pot.account()) };
     let operation = Operation { kind, currency, amount, reference };
     let error = match operate(app, recalled.clone(), operation, memo.clone(), None).await? {
+        Ok(_) if passed.held.is_some() => return Ok(None),
         Ok(done) => return Ok(done.last().and_then(|it| it.events.first()).map(|event| event.at)),
         Err(error) => error,
     };

@@ -1,6 +1,7 @@
 //! What a customer has paid and was paid online, and what customers of other banks have paid, for whoever looks for a payment.
 
 use super::holds::find;
+use super::risk::held::waited;
 use super::{Service, sales};
 use crate::own;
 use crate::problem::Problem;
@@ -129,6 +130,7 @@ impl Paid {
             refund_of: None,
             hold: None,
             held_until: None,
+            review: None,
         };
         let (reference, payer, own, other) = match self.with {
             With::Customer { reference, payer, own, other } => (reference, payer, own, other),
@@ -138,12 +140,17 @@ impl Paid {
             }
         };
         let is_refund = is_part(&reference);
-        let (mut hold, mut held_until) = (None, None);
+        let (mut hold, mut held_until, mut review) = (None, None, None);
         if let Some(pot) = Pot::of(&other) {
             let found = find(app, pot).await?;
             let is_held =
                 self.is_out && matches!(found.standing, Standing::Open | Standing::Complete);
-            hold = found.hold.as_ref().map(|it| CustomerId(it.reference).to_string());
+            hold = found
+                .hold
+                .as_ref()
+                .filter(|it| !it.is_payment)
+                .map(|it| CustomerId(it.reference).to_string());
+            review = found.hold.as_ref().filter(|it| it.is_payment).map(|_| waited(&found));
             held_until = found.hold.filter(|_| is_held).map(|it| it.until);
         }
         let read = move |register: &dyn Register| {
@@ -160,6 +167,7 @@ impl Paid {
                 refund_of: returns.map(|id| CustomerId(id).to_string()),
                 hold,
                 held_until,
+                review,
                 ..paid
             })
         };

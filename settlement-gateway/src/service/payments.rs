@@ -227,5 +227,6 @@ fn render(payment: &Payment, owners: &BTreeMap<AuthorId, (CustomerId, String)>) 
         refund_of,
         hold: None,
         held_until: None,
+        review: None,
     }
 }

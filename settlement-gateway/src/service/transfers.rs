@@ -1,9 +1,11 @@
 //! Payments online, as the books have them: at the customers' counter, and for whoever is asked about one at the desk.
 
 use super::command::{Call, Command, read as find};
+use super::risk::held;
 use super::{Service, parse};
 use crate::problem::Problem;
-use crate::register::{counter, holds};
+use crate::register::counter;
+use crate::register::holds::{self, Hold};
 use hundi_api::counter::Payment;
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::Pot;
@@ -44,7 +46,7 @@ pub(super) fn booked(
 pub(crate) async fn read(app: &Service, reference: [u8; 16]) -> Result<Payment, Problem> {
     let missing = || Problem::not_found("there is no such payment").because("no-payment");
     let (paid, at) = made(app, reference).await?.ok_or_else(missing)?;
-    let OperationKind::Transfer { from, to } = paid.kind else { return Err(missing()) };
+    let OperationKind::Transfer { mut from, mut to } = paid.kind else { return Err(missing()) };
     let (past, network) = app.bank.ask(|bank| (bank.past().clone(), bank.network().id())).await?;
     let returned = app.stored(move |journal| {
         let part = |part| past.operation(&network, part_of(&reference, part));
@@ -53,8 +55,16 @@ pub(crate) async fn read(app: &Service, reference: [u8; 16]) -> Result<Payment, 
         journal.sound().map(|()| returned)
     });
     let returned_minor = returned.await?;
+    let (written, mut review) = (counter::written_by(&from, &reference), None);
+    if let Some((hold, state)) = held::at(app, [from, to]).await? {
+        // Between payer and payee, whichever of the two the pot stands for.
+        let other = CustomerId(if [from.0, to.0].contains(&hold.by) { hold.to } else { hold.by });
+        [from, to] = [from, to].map(|end| if Pot::of(&end).is_some() { other } else { end });
+        if reference == hold.reference {
+            review = Some(held::told(app, &hold, state).await?);
+        }
+    }
     let named = app.registered(move |register| {
-        let written = counter::written_by(&from, &reference);
         Ok((holds::name(register, &to, &from)?, counter::memo(register, &written)?))
     });
     let (name, memo) = named.await?;
@@ -70,7 +80,18 @@ pub(crate) async fn read(app: &Service, reference: [u8; 16]) -> Result<Payment, 
         memo,
         refund: None,
         is_shared: [from, to].iter().any(|it| Pot::of(it).is_some()),
+        review,
     })
+}
+
+/// The terms under which a payment has waited for a review, if it has.
+pub(super) async fn held(app: &Service, reference: [u8; 16]) -> Result<Option<Hold>, Problem> {
+    let Some((Operation { kind: OperationKind::Transfer { from, to }, .. }, _)) =
+        made(app, reference).await?
+    else {
+        return Ok(None);
+    };
+    Ok(held::at(app, [from, to]).await?.map(|(hold, _)| hold))
 }
 
 async fn show(Call { app, at: id, .. }: Call) -> Result<Payment, Problem> {

@@ -110,6 +110,9 @@ pub struct Grant {
 pub struct StandingLimit {
     /// What was set.
     pub limit_minor: u64,
+    /// Whether that follows the score. Otherwise a person has set it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub by_score: bool,
     /// Whether others read what the account is called.
     pub shows_name: bool,
     /// What holds: less than was set if the customer wants less, or a guardian allows less.

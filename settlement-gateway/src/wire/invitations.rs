@@ -14,7 +14,11 @@ pub struct Invite {
     /// The account's currency; that of all accounts when not given.
     pub currency: Option<String>,
     /// What the phone may promise at any time; 0 if it only receives.
-    pub limit_minor: u64,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub limit_minor: Option<u64>,
+    /// In the place of a sum: the limit follows the customer's score.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub by_score: bool,
     /// What is paid in at the beginning.
     #[serde(default)]
     pub fund_minor: u64,
@@ -36,6 +40,9 @@ pub struct Invitation {
     pub currency: String,
     /// What the phone may promise at any time.
     pub limit_minor: u64,
+    /// Whether its limit follows the score instead.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub by_score: bool,
     /// What is paid in at the beginning.
     pub fund_minor: u64,
     /// Whether others read the name.

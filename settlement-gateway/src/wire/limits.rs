@@ -11,7 +11,11 @@ pub struct SetLimit {
     /// The device's author, as `hundi id` prints it.
     pub author: String,
     /// What it may promise at any time; 0 ends the limit.
-    pub limit_minor: u64,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub limit_minor: Option<u64>,
+    /// In the place of a sum: the limit follows the customer's score.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub by_score: bool,
     /// The account that it pays from: enrols a device that is new.
     pub account: Option<String>,
     /// Its sealing key, for a device that is new.

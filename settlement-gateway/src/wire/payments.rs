@@ -53,7 +53,10 @@ pub struct Payment {
     /// Of a share, and of a sum that several have paid together: the reference of their hold.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hold: Option<String>,
-    /// Of a share that the payee does not have yet: it returns then, unless all are paid.
+    /// Of a share or a held payment that the payee does not have yet: it returns then, unless it is passed on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub held_until: Option<u64>,
+    /// Of a payment that the bank has held for a review, and of its return: what has become of it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub review: Option<hundi_api::counter::Waited>,
 }

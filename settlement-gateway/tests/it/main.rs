@@ -37,6 +37,7 @@ mod push;
 mod rebuild;
 mod register;
 mod restores;
+mod risk;
 mod roles;
 mod scrape;
 mod softhsm;

@@ -94,6 +94,11 @@ impl Person {
 
     /// Pays somebody under the first grant.
     pub fn pay(&mut self, payee: impl Into<Payee>, minor: u64) -> Made {
+        self.pay_under(1, payee, minor)
+    }
+
+    /// Pays somebody under the grant with that serial.
+    pub fn pay_under(&mut self, serial: u16, payee: impl Into<Payee>, minor: u64) -> Made {
         let Payee { author: payee, sealing } = payee.into();
         let plaintext = Plaintext::Payment(Payment {
             payee,
@@ -103,7 +108,7 @@ impl Person {
             place: None,
             group: None,
         });
-        self.write(Kind::PAYMENT, 1, amount(minor), Some(sealing), &plaintext)
+        self.write(Kind::PAYMENT, serial, amount(minor), Some(sealing), &plaintext)
     }
 
     /// Asks for the next grant, under the one with that serial; 0 leaves the limit to the bank.

@@ -268,3 +268,17 @@ fn the_scenario_of_the_documentation_is_one() {
     let unknown = Fixed { parts: Some(json!({ "phones": 3 })), ..Fixed::default() };
     assert!(Scenario::of(1, &unknown).is_err());
 }
+
+#[test]
+fn a_town_loses_less_with_lower_limits_and_pays_for_it() {
+    use hundi_testnet::sim::risk::{Limits, live};
+    let card = hundi_risk::card::Card::usual();
+    let [high, scored] =
+        [Limits::ByHand(5_000), Limits::ByScore(&card)].map(|it| live(24, 2, it).unwrap().0);
+    // Of four shops the reserve pays one.
+    assert!(high.cheats > 0 && high.lost == high.cheats * 3 * 5_000, "{high:?}");
+    assert!(
+        scored.lost < high.lost && scored.refused > high.refused && scored.wanted == high.wanted,
+        "{scored:?}"
+    );
+}

@@ -97,6 +97,14 @@ impl Standing {
         (self.limit, self.wish, self.since) = (limit, Amount::ZERO, self.since.max(since));
     }
 
+    /// The bank allows so much by itself. That answers nobody who asks for more, and brings back no limit that its owner has ended.
+    pub fn follow(&mut self, limit: Amount) {
+        self.limit = limit;
+        if self.refuses(limit) {
+            self.refused = Amount::ZERO;
+        }
+    }
+
     /// The device has asked: for so much, or only for what is next. Couriers may bring an older request later.
     pub fn ask(&mut self, limit: Amount, sequence: u32) {
         self.asks = true;

@@ -2,6 +2,7 @@
 
 use super::Me;
 use crate::problem::Problem;
+use crate::service::risk::Policy;
 use crate::store::AccountRow;
 use crate::wire::switches::Switch;
 use governor::clock::{Clock, DefaultClock};
@@ -63,6 +64,8 @@ pub(crate) struct Counter {
     pub(super) accounts: Recent<CustomerId, (u64, AccountRow)>,
     /// With the same.
     pub(in crate::service) switches: Recent<(), (u64, Vec<Switch>)>,
+    /// With the same.
+    pub(in crate::service) policy: Recent<(), (u64, Arc<Policy>)>,
     /// The numbers of all accounts.
     pub(super) customers: Recent<(), Arc<[CustomerId]>>,
     /// When attempts to pay were refused.
@@ -89,6 +92,7 @@ impl Counter {
             accounts,
             customers: Recent::new(LOGIN_FRESH),
             switches,
+            policy: Recent::new(fresh),
             refused,
             refusals,
             lookups,

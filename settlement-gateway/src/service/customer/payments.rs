@@ -7,10 +7,12 @@ use crate::problem::Problem;
 use crate::register::notes;
 use crate::service::command::{change, read};
 use crate::service::money::{Transfer, transfer};
-use crate::service::{Service, cash, parse, sales, transfers};
+use crate::service::risk::held::WAIT_MAX;
+use crate::service::risk::screen::Terms;
+use crate::service::{Service, cash, parse, risk, sales, transfers};
 use crate::store::AccountRow;
 use data_encoding::HEXLOWER_PERMISSIVE;
-use hundi_api::counter::{Pay, Payee, Payment};
+use hundi_api::counter::{Pay, Payee, Payment, Waited};
 use hundi_journal::account::CustomerId;
 use hundi_ledger::money::{Amount, Currency};
 use hundi_node::money::parse_currency;
@@ -18,7 +20,10 @@ use hundi_node::money::parse_currency;
 pub(super) fn commands() -> Vec<Command> {
     vec![
         read("/v1/payees/{who}", "Whom a number belongs to.", payee),
-        change(Anybody, "/v1/payments", "Pay somebody.", pay).keyed(Kind::Payment).pays(),
+        change(Anybody, "/v1/payments", "Pay somebody.", pay)
+            .keyed(Kind::Payment)
+            .pays()
+            .waits_if(is_held),
         read("/v1/payments/{id}", "A payment.", show),
     ]
 }
@@ -50,6 +55,7 @@ async fn payee(Call { app, by: me, at: who, .. }: Call) -> Result<Payee, Problem
         amount_minor: asked.and_then(|asked| asked.amount).map(Amount::minor),
         memo,
         is_shop: is_shop(&app, customer).await?,
+        asks_place: risk::asks_place(&app, Some(customer)).await?,
     })
 }
 
@@ -64,13 +70,37 @@ async fn pay(call: Call, body: Pay) -> Result<Payment, Problem> {
     if paid.is_err()
         && let Some(before) = paid_before(&app, &me, key, &body).await?
     {
-        return Ok(before);
+        return answer(before, &body);
     }
     if paid.as_ref().is_err_and(|why| why.is_because("funds") || why.is_because("no-payee")) {
         // Such a payment costs nothing and tells who has an account here: it counts as a look at the address book.
         app.counter.looks_up(&me.key)?;
     }
-    paid
+    answer(paid?, &body)
+}
+
+/// Success says that the payee has the money; or, to whoever lets it wait, that the bank holds it.
+fn answer(paid: Payment, asked: &Pay) -> Result<Payment, Problem> {
+    let (code, detail) = match paid.review.as_ref().map(|it| it.state) {
+        None | Some(Waited::Released) => return Ok(paid),
+        Some(Waited::Held) if asked.may_wait => return Ok(paid),
+        Some(Waited::Held) => {
+            ("held", "this payment waits for the bank, and the payee does not have it yet")
+        }
+        Some(Waited::Declined) => {
+            ("declined", "the bank has refused this payment, and the money returns: ask your bank")
+        }
+        Some(Waited::Withdrawn | Waited::Expired) => (
+            "not-released",
+            "this payment waits no more, and the money returns: pay anew, with another key",
+        ),
+    };
+    Err(Problem::conflict(detail).because(code))
+}
+
+fn is_held(answer: &[u8]) -> bool {
+    serde_json::from_slice::<Payment>(answer)
+        .is_ok_and(|it| it.review.is_some_and(|it| it.state == Waited::Held))
 }
 
 /// What the same request has paid already: whoever got no answer hears it, whatever was changed since at the bank. Who was to be paid
@@ -142,8 +172,22 @@ async fn pay_now(
     };
     let (reference, recalled) = (sale.unwrap_or(key), entries(&body.entries)?);
     let (to, to_row) = named.account;
-    let paid =
-        Transfer { reference, from: *from, to, currency: row.currency, amount, memo, recalled };
+    let mut terms = Terms::at(body.place)?;
+    // A shop that waits for one sale would never hear of it.
+    if sale.is_none() {
+        terms = terms
+            .waiting(body.may_wait.then(|| body.wait_s.unwrap_or(WAIT_MAX).clamp(1, WAIT_MAX)));
+    }
+    let paid = Transfer {
+        reference,
+        from: *from,
+        to,
+        currency: row.currency,
+        amount,
+        memo,
+        recalled,
+        terms,
+    };
     if to_row.currency != row.currency {
         let (ours, theirs) = (row.currency, to_row.currency);
         return Err(Problem::conflict(format!(
@@ -190,7 +234,9 @@ pub(super) async fn own(
 ) -> Result<(Payment, [u8; 16]), Problem> {
     let reference = parse::<CustomerId>(id, "payment")?.0;
     let paid = transfers::read(app, reference).await?;
-    if is_own(me, &paid.from) || is_own(me, &paid.to) {
+    // Nobody shows a payee a payment that it does not have.
+    let has_arrived = paid.review.as_ref().is_none_or(|it| it.state == Waited::Released);
+    if is_own(me, &paid.from) || is_own(me, &paid.to) && has_arrived {
         return Ok((paid, reference));
     }
     Err(Problem::not_found("there is no such payment").because("no-payment"))

@@ -8,13 +8,13 @@ use crate::bank::handle::AskBankError;
 use crate::problem::Problem;
 use crate::register::counter::{self, Part};
 use crate::service::command::change;
-use crate::service::money::{self, key_used, refused};
+use crate::service::money::{key_used, refused};
 use crate::service::{Service, parse, transfers};
 use crate::wire::switches::Way;
 use hundi_api::counter::{GiveBack, Payment};
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::HandleError;
-use hundi_journal::input::{Operation, OperationKind, PARTS_MAX, is_part, part_of};
+use hundi_journal::input::{Input, Operation, OperationKind, PARTS_MAX, is_part, part_of};
 use hundi_journal::operation::OperateError;
 use hundi_ledger::money::Amount;
 
@@ -48,6 +48,10 @@ async fn give_back(call: Call, body: GiveBack) -> Result<Payment, Problem> {
     if body.amount_minor == Some(0) {
         return Err(Problem::input("give back more than nothing").because("amount"));
     }
+    // What was held came by way of its pot, and goes back that way.
+    let held = transfers::held(&app, transfer).await?;
+    let (transfer, first) =
+        held.map_or((transfer, None), |it| (it.pot().sum(), Some(it.reference)));
     let part = app.registered(move |register| counter::part(register, &transfer, key, asked));
     let part = match part.await? {
         Part::Its(part) => part,
@@ -66,7 +70,9 @@ async fn give_back(call: Call, body: GiveBack) -> Result<Payment, Problem> {
             let operation = Operation { kind, currency, amount, reference };
             match me.account(Some(&paid.to)) {
                 Ok((own, _)) => match allowed::is_on(&app, &me, *own, Way::Refunds).await {
-                    Ok(()) => return_to(&app, &paid, left, operation).await,
+                    Ok(()) => {
+                        return_to(&app, &paid, left, operation, first.map(|it| (it, part))).await
+                    }
                     Err(off) => Err((off, true)),
                 },
                 Err(_) => Err((not_payee(), true)),
@@ -83,12 +89,13 @@ async fn give_back(call: Call, body: GiveBack) -> Result<Payment, Problem> {
     Ok(Payment { refund: Some(CustomerId(reference).to_string()), ..paid })
 }
 
-/// Gives something back. Whoever is refused hears also whether it is certain that nothing was moved.
+/// Gives something back, and from a pot `onward` as that part of that transfer. Whoever is refused hears also whether it is certain that nothing was moved.
 async fn return_to(
     app: &Service,
     paid: &Payment,
     left: u64,
     operation: Operation,
+    onward: Option<([u8; 16], u8)>,
 ) -> Result<(), (Problem, bool)> {
     let nothing = |problem| (problem, true);
     if left == 0 {
@@ -97,11 +104,16 @@ async fn return_to(
     }
     check_open(app, parse(&paid.from, "account").map_err(nothing)?).await.map_err(nothing)?;
     let currency = operation.currency;
-    let Err(error) =
-        money::operate(app, Vec::new(), operation, None, None).await.map_err(nothing)?
-    else {
-        return Ok(());
-    };
+    let mut inputs = vec![Input::Operate(operation.clone())];
+    if let Some((transfer, part)) = onward {
+        app.registered(move |register| counter::note_part(register, &transfer, part))
+            .await
+            .map_err(nothing)?;
+        let (kind, reference) =
+            (OperationKind::GiveBack { transfer, part }, part_of(&transfer, part));
+        inputs.push(Input::Operate(Operation { kind, reference, ..operation }));
+    }
+    let Err(error) = app.bank.handle(inputs).await else { return Ok(()) };
     let AskBankError::Refused(HandleError::Operate(why)) = &error else {
         let is_free = matches!(error, AskBankError::Refused(HandleError::Stopped));
         return Err((refused(error, currency), is_free));

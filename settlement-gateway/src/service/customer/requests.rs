@@ -13,6 +13,7 @@ use crate::service::cash::memo;
 use crate::service::command::{act, change, find, read};
 use crate::service::deeds::micros;
 use crate::service::money::{Transfer, key_used, transfer};
+use crate::service::risk::screen::Terms;
 use crate::service::{Service, parse, switches, transfers};
 use crate::wire::switches::Way;
 use hundi_api::counter::{Accept, Answered, AskFor, Payment, Request, Requests};
@@ -274,6 +275,7 @@ async fn pay(
         amount: Amount::new(request.amount)?,
         memo: Some(request.memo.clone()).filter(|memo| !memo.is_empty()),
         recalled: entries(&body.entries)?,
+        terms: Terms::at(body.place)?,
     };
     transfer(app, me, &paid).await
 }

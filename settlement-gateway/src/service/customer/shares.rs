@@ -11,6 +11,7 @@ use crate::register::holds::{self, Hold, Share};
 use crate::service::command::{act, change, read};
 use crate::service::holds::{Found, find, settle};
 use crate::service::money::{Transfer, transfer};
+use crate::service::risk::screen::Terms;
 use crate::service::{Service, parse, sales, switches, transfers};
 use crate::wire::holds::{AskShare, Hold as Told, OpenHold};
 use crate::wire::switches::Way;
@@ -57,6 +58,11 @@ async fn open(Call { app, by: me, .. }: Call, body: OpenHold) -> Result<Told, Pr
     });
     let mut next = unused.await?;
     if let Some(hold) = latest(&app, &body.reference).await? {
+        if hold.is_payment {
+            return Err(Problem::conflict(
+                "this is the number of a payment: choose another reference",
+            ));
+        }
         let found = settle(&app, hold.pot()).await?;
         if body.attempt <= hold.attempt || matches!(found.state(), Answered::Open | Answered::Paid)
         {
@@ -119,6 +125,7 @@ async fn draft(
         until,
         shares,
         refused_by: None,
+        is_payment: false,
     })
 }
 
@@ -219,7 +226,7 @@ async fn own(
     (pot, number): (Pot, usize),
 ) -> Result<(Hold, Share), Problem> {
     let hold = app.registered(move |register| holds::of(register, &pot)).await?;
-    let found = hold.and_then(|hold| {
+    let found = hold.filter(|it| !it.is_payment).and_then(|hold| {
         let share = hold.moving().nth(number)?.clone();
         // Also with an account that was closed since: whoever got no answer asks again.
         is_own(me, &CustomerId(share.account).to_string()).then_some((hold, share))
@@ -261,6 +268,7 @@ pub(super) async fn accept(
             amount: Amount::new(share.minor)?,
             memo: None,
             recalled: entries(&body.entries)?,
+            terms: Terms::at(body.place)?,
         };
         transfer(app, me, &paid).await?;
     }

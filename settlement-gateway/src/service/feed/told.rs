@@ -169,7 +169,8 @@ fn operated(Operation { kind, reference, .. }: &Operation) -> Option<&'static st
         _ if own::made_by(reference).is_some() => "rule.applied",
         OperationKind::Fund(_) => "cash.in",
         OperationKind::Withdraw(_) => "cash.out",
-        OperationKind::Transfer { to, .. } if Pot::of(to).is_some() => "share.held",
+        OperationKind::Transfer { .. } if Pot::of_share(reference).is_some() => "share.held",
+        OperationKind::Transfer { to, .. } if Pot::of(to).is_some() => "payment.held",
         OperationKind::Transfer { .. } => "payment.settled",
         _ => return None,
     })

@@ -1,0 +1,145 @@
+//! A scorecard: points for each input, which add up to a score. A clerk can follow it with a pencil, whether it was written or learned.
+
+use crate::facts::{Facts, Input};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::fmt;
+use thiserror::Error;
+use utoipa::ToSchema;
+
+/// From 0, which is safe, to 1; in thousandths.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Score(pub u16);
+
+impl Score {
+    /// That of so many points. A hundred more make a loss e times as likely, and none are 0.5.
+    pub fn of(points: i32) -> Self {
+        Self::nearest(logistic(f64::from(points) / 100.0))
+    }
+
+    /// The one nearest to a number from 0 to 1.
+    pub fn nearest(number: f64) -> Self {
+        Self((number.clamp(0.0, 1.0) * 1_000.0).round() as u16)
+    }
+
+    /// As a number from 0 to 1.
+    pub fn number(self) -> f64 {
+        f64::from(self.0) / 1_000.0
+    }
+}
+
+impl fmt::Display for Score {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.number().fmt(f)
+    }
+}
+
+pub(crate) fn logistic(log_odds: f64) -> f64 {
+    1.0 / (1.0 + (-log_odds).exp())
+}
+
+/// The points of an input from some value on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[schema(as = CardStep)]
+pub struct Step {
+    /// The value.
+    pub from: u32,
+    /// The points.
+    pub points: i16,
+}
+
+/// See the module.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Card {
+    /// The points that everybody begins with.
+    pub base: i16,
+    /// For each input its steps, from 0 on.
+    pub steps: BTreeMap<Input, Vec<Step>>,
+}
+
+/// A card that no bank may use.
+#[derive(Debug, PartialEq, Eq, Error)]
+#[error("the steps of `{}` do not begin at 0, are out of order, or go against its direction", .0.name())]
+pub struct Crooked(pub Input);
+
+impl Card {
+    /// The one that a bank begins with.
+    pub fn usual() -> Self {
+        let steps = |input| -> &[(u32, i16)] {
+            match input {
+                Input::Days => &[(0, 60), (7, 40), (30, 15), (60, 0), (180, -30), (365, -50)],
+                Input::Payments => &[(0, 30), (3, 15), (10, 0), (30, -25), (60, -35)],
+                Input::Mean => &[(0, 0), (1_000, 10), (3_000, 30), (10_000, 50)],
+                Input::Tier => &[(0, 60), (1, 0), (2, -50), (3, -90)],
+                Input::Disputes => &[(0, 0), (1, 120), (2, 200), (3, 400)],
+                Input::Flags => &[(0, 0), (1, 100), (2, 170), (3, 400)],
+                Input::DeviceDays => &[(0, 30), (7, 15), (30, 0), (180, -20)],
+                Input::Stopped => &[(0, 0), (1, 20), (2, 60), (3, 100)],
+                Input::DayPaid => &[(0, 0), (5_000, 20), (20_000, 60), (50_000, 100)],
+            }
+        };
+        let of = |input| steps(input).iter().map(|&(from, points)| Step { from, points }).collect();
+        Self { base: 0, steps: Input::ALL.into_iter().map(|input| (input, of(input))).collect() }
+    }
+
+    /// The points for so much of an input.
+    pub fn points(&self, input: Input, value: u32) -> i16 {
+        let steps = self.steps.get(&input).into_iter().flatten();
+        steps.take_while(|step| step.from <= value).last().map_or(0, |step| step.points)
+    }
+
+    /// All points of a customer.
+    pub fn sum(&self, facts: &Facts) -> i32 {
+        let points = Input::ALL.into_iter().map(|input| self.points(input, facts[input]));
+        points.chain([self.base]).map(i32::from).sum()
+    }
+
+    /// The score of a customer.
+    pub fn score(&self, facts: &Facts) -> Score {
+        Score::of(self.sum(facts))
+    }
+
+    /// Makes sure that no input goes against its direction.
+    ///
+    /// # Errors
+    /// The first one that does.
+    pub fn check(&self) -> Result<(), Crooked> {
+        self.steps.iter().try_for_each(|(input, steps)| {
+            let follows = |[one, next]: &[Step; 2]| {
+                let is_level = one.points == next.points;
+                one.from < next.from && (is_level || (one.points < next.points) == input.is_risk())
+            };
+            let begins = steps.first().is_none_or(|first| first.from == 0);
+            (begins && steps.array_windows().all(follows)).then_some(()).ok_or(Crooked(*input))
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_manual_has_the_usual_card_and_every_direction() {
+        let manual = include_str!("../../../docs/risk.md");
+        for (input, steps) in Card::usual().steps {
+            let row = format!("| `{}` |", input.name());
+            let row = manual.lines().find(|line| line.starts_with(&row)).unwrap();
+            let steps: Vec<_> =
+                steps.iter().map(|it| format!("{}: {}", it.from, it.points)).collect();
+            let direction = if input.is_risk() { "raises" } else { "lowers" };
+            assert!(row.ends_with(&format!("| {direction} | {} |", steps.join(", "))), "{row}");
+        }
+    }
+
+    #[test]
+    fn a_card_that_goes_against_a_direction_is_refused() {
+        let mut card = Card::usual();
+        assert_eq!((card.check(), card.score(&Facts::ORDINARY)), (Ok(()), Score(500)));
+        for wrong in [[(0, 0), (1, -1)], [(1, 0), (2, 5)], [(0, 0), (0, 5)]] {
+            card.steps
+                .insert(Input::Disputes, wrong.map(|(from, points)| Step { from, points }).into());
+            assert_eq!(card.check(), Err(Crooked(Input::Disputes)));
+        }
+    }
+}

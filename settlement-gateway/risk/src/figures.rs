@@ -1,0 +1,130 @@
+//! How well a card tells losses from other cases.
+
+use crate::card::{Card, Score, logistic};
+use crate::cases::Case;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// The scores from which on cases are counted as alarms.
+const ALARMS: [Score; 3] = [Score(600), Score(800), Score(900)];
+/// Into how many parts cases are sorted to compare what was expected with what came.
+const PARTS: usize = 5;
+
+/// Of one card, on some cases.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[schema(as = CardFigures)]
+pub struct Figures {
+    /// How often a loss has a higher score than another case; 0.5 is chance.
+    pub auroc: f64,
+    /// The mean share of losses among the cases that rank as high as a loss; chance is the share of all losses.
+    pub auprc: f64,
+    /// The mean square of what was expected less what came.
+    pub brier: f64,
+    /// From the safest cases to the riskiest.
+    pub calibration: Vec<Part>,
+    /// What is found from some scores on.
+    pub alarms: Vec<Alarms>,
+}
+
+/// Some cases of about the same score.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[schema(as = CalibrationPart)]
+pub struct Part {
+    /// How many.
+    pub cases: usize,
+    /// The losses that the card expects among them.
+    pub expected: f64,
+    /// Those that came.
+    pub losses: usize,
+}
+
+/// The cases from a score on.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct Alarms {
+    /// The score.
+    pub score: f64,
+    /// Losses among them.
+    pub found: usize,
+    /// The others.
+    pub false_alarms: usize,
+}
+
+/// The points, losses and other cases of each group with equal points, the riskiest first.
+pub(crate) fn ranked(card: &Card, cases: &[Case]) -> Vec<(i32, usize, usize)> {
+    let mut all: Vec<_> = cases.iter().map(|it| (card.sum(&it.facts), it.is_loss)).collect();
+    all.sort_unstable_by(|one, other| other.cmp(one));
+    let group = |same: &[(i32, bool)]| {
+        let losses = same.iter().filter(|it| it.1).count();
+        (same[0].0, losses, same.len() - losses)
+    };
+    all.chunk_by(|one, other| one.0 == other.0).map(group).collect()
+}
+
+/// How likely a loss is with so many points, at a bank that has that share of losses.
+pub(crate) fn chance(points: i32, share: f64) -> f64 {
+    logistic(f64::from(points) / 100.0 + (share / (1.0 - share)).ln())
+}
+
+impl Figures {
+    /// On cases of both kinds. `share` is that of losses among earlier cases.
+    pub fn of(card: &Card, cases: &[Case], share: f64) -> Self {
+        let ranked = ranked(card, cases);
+        let (mut found, mut wrong, mut auroc, mut auprc, mut brier) = (0.0, 0.0, 0.0, 0.0, 0.0);
+        let mut calibration = [Part::default(); PARTS];
+        for &(points, losses, others) in &ranked {
+            let (chance, count) = (chance(points, share), losses + others);
+            let part = &mut calibration
+                [PARTS - 1 - ((found + wrong) as usize + count / 2) * PARTS / cases.len()];
+            *part = Part {
+                cases: part.cases + count,
+                expected: part.expected + chance * count as f64,
+                losses: part.losses + losses,
+            };
+            let (losses, others) = (losses as f64, others as f64);
+            auroc += others * (found + losses / 2.0);
+            (found, wrong) = (found + losses, wrong + others);
+            auprc += losses * found / (found + wrong);
+            brier += losses * (1.0 - chance).powi(2) + others * chance.powi(2);
+        }
+        let alarms = |score: Score| {
+            let above = ranked.iter().take_while(|it| Score::of(it.0) >= score);
+            let (found, false_alarms) = above.fold((0, 0), |sum, it| (sum.0 + it.1, sum.1 + it.2));
+            Alarms { score: score.number(), found, false_alarms }
+        };
+        let short = |number: f64| (number * 10_000.0).round() / 10_000.0;
+        let parts = calibration.into_iter().filter(|it| it.cases > 0);
+        Self {
+            auroc: short(auroc / (found * wrong)),
+            auprc: short(auprc / found),
+            brier: short(brier / (found + wrong)),
+            calibration: parts.map(|it| Part { expected: short(it.expected), ..it }).collect(),
+            alarms: ALARMS.map(alarms).into(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::facts::{Facts, Input};
+
+    #[test]
+    fn figures_are_those_worked_out_by_hand() {
+        let case = |(disputes, is_loss)| Case {
+            at: 0,
+            facts: Facts::ORDINARY.with(Input::Disputes, disputes),
+            is_loss,
+        };
+        let cases = [(3, true), (2, false), (1, true), (1, false), (0, false)].map(case);
+        let figures = Figures::of(&Card::usual(), &cases, 0.5);
+        // Of six pairs four are in order and one is a tie; the losses are found among one case and among four.
+        assert_eq!((figures.auroc, figures.auprc), (0.75, 0.75));
+        assert_eq!(
+            figures.alarms.iter().map(|it| (it.found, it.false_alarms)).collect::<Vec<_>>(),
+            [(2, 2), (1, 1), (1, 0)]
+        );
+        assert_eq!(figures.calibration[0], Part { cases: 1, expected: 0.5, losses: 0 });
+        let blind = Figures::of(&Card { base: 0, steps: [].into() }, &cases, 0.5);
+        assert_eq!((blind.auroc, blind.auprc, blind.brier), (0.5, 0.4, 0.25));
+    }
+}

@@ -1,0 +1,197 @@
+//! What has happened to one account, and which facts follow from it at any moment.
+
+use crate::DAY;
+use crate::cases::Case;
+use crate::facts::{Facts, Input};
+use std::ops::Range;
+
+/// For how long payments make the score, and a case waits for its label.
+pub const MONTH: u64 = 30 * DAY;
+/// For how long a dispute or a flag counts.
+pub const YEAR: u64 = 365 * DAY;
+
+/// Money that the account has paid to somebody else. Times are Unix seconds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Payment {
+    /// When.
+    pub at: u64,
+    /// How much.
+    pub minor: u64,
+    /// To whom.
+    pub to: [u8; 16],
+    /// Whether the payee has it. What is held, or was, counts for speed alone: it makes nothing usual.
+    pub has_arrived: bool,
+    /// How it was made.
+    pub by: By,
+}
+
+/// What a payment is known by.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum By {
+    /// Online, under this reference.
+    Account([u8; 16]),
+    /// By a phone, with this entry.
+    Phone([u8; 32]),
+}
+
+/// One of the account's devices.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Device {
+    /// When it has joined.
+    pub since: u64,
+    /// When it was stopped.
+    pub stopped: Option<u64>,
+    /// When it was found to have promised the same money twice.
+    pub contradicted: Option<u64>,
+}
+
+/// See the module.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Life {
+    /// When money first moved on it, or a device joined.
+    pub since: u64,
+    /// Minor units in a major one.
+    pub unit: u64,
+    /// How well the bank knows its owner.
+    pub tier: u8,
+    /// Oldest first.
+    pub payments: Vec<Payment>,
+    /// All that it has had.
+    pub devices: Vec<Device>,
+    /// From when until when each dispute counts.
+    pub disputes: Vec<Range<u64>>,
+    /// The same of fraud flags.
+    pub flags: Vec<Range<u64>>,
+    /// When the bank has written off what it owed.
+    pub losses: Vec<u64>,
+}
+
+/// A life as it was at one moment.
+#[derive(Clone, Copy, Debug)]
+pub struct Moment<'l> {
+    pub(crate) life: &'l Life,
+    pub(crate) at: u64,
+    payments: &'l [Payment],
+}
+
+impl Life {
+    /// As it was then.
+    pub fn at(&self, at: u64) -> Moment<'_> {
+        let made = self.payments.partition_point(|it| it.at <= at);
+        Moment { life: self, at, payments: &self.payments[..made] }
+    }
+
+    /// Each payment, and how it was just before.
+    pub fn before_each(&self) -> impl Iterator<Item = (Moment<'_>, &Payment)> {
+        let before = |place, at| Moment { life: self, at, payments: &self.payments[..place] };
+        self.payments.iter().enumerate().map(move |(place, it)| (before(place, it.at), it))
+    }
+
+    /// A case for every 30 days that are over by `now` and began with a device that could pay. No loss is in two of them.
+    pub fn cases(&self, now: u64) -> impl Iterator<Item = Case> {
+        let first = self.devices.iter().map(|it| it.since).min().unwrap_or(now);
+        let moments =
+            (first..now.saturating_sub(MONTH)).step_by(MONTH as usize).map(|at| self.at(at));
+        moments.filter(|it| it.working().next().is_some()).map(|moment| {
+            let mut losses = self.contradictions().chain(self.losses.iter().copied());
+            let is_loss = losses.any(|at| (moment.at + 1..=moment.at + MONTH).contains(&at));
+            Case { at: moment.at, facts: moment.facts(), is_loss }
+        })
+    }
+
+    pub(crate) fn contradictions(&self) -> impl Iterator<Item = u64> {
+        self.devices.iter().filter_map(|it| it.contradicted)
+    }
+}
+
+impl Moment<'_> {
+    /// The payments of so many seconds until then.
+    pub(crate) fn last(&self, seconds: u64) -> &[Payment] {
+        &self.payments[self.payments.partition_point(|it| it.at + seconds <= self.at)..]
+    }
+
+    /// How many payments have arrived in the last 30 days, and their mean in minor units.
+    pub(crate) fn usual(&self) -> (u64, u64) {
+        let arrived = self.last(MONTH).iter().filter(|it| it.has_arrived);
+        let (count, sum) =
+            arrived.fold((0, 0_u64), |(count, sum), it| (count + 1, sum.saturating_add(it.minor)));
+        (count, sum / count.max(1))
+    }
+
+    fn working(&self) -> impl Iterator<Item = &Device> {
+        let works = |it: &&Device| it.since <= self.at && it.stopped.is_none_or(|at| at > self.at);
+        self.life.devices.iter().filter(works)
+    }
+
+    /// What the bank knew.
+    pub fn facts(&self) -> Facts {
+        let (Self { life, at, .. }, (payments, mean)) = (*self, self.usual());
+        let count =
+            |marks: &[Range<u64>]| marks.iter().filter(|it| it.contains(&at)).count() as u64;
+        let days = |since: u64| at.saturating_sub(since) / DAY;
+        let value = |input| match input {
+            Input::Days => days(life.since),
+            Input::Payments => payments,
+            Input::Mean => mean / life.unit.max(1),
+            Input::Tier => life.tier.into(),
+            Input::Disputes => count(&life.disputes),
+            Input::Flags => {
+                let lately = life.contradictions().filter(|it| (*it..it + YEAR).contains(&at));
+                count(&life.flags) + lately.count() as u64
+            }
+            Input::DeviceDays => {
+                days(self.working().map(|it| it.since).max().unwrap_or(life.since))
+            }
+            Input::Stopped => {
+                life.devices.iter().filter(|it| it.stopped.is_some_and(|it| it <= at)).count()
+                    as u64
+            }
+            Input::DayPaid => {
+                self.last(DAY).iter().map(|it| it.minor).fold(0, u64::saturating_add)
+                    / life.unit.max(1)
+            }
+        };
+        Facts(Input::ALL.map(|input| u32::try_from(value(input)).unwrap_or(u32::MAX)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn life() -> Life {
+        let paid = |day: u64, minor, has_arrived| Payment {
+            at: day * DAY,
+            minor,
+            to: [1; 16],
+            has_arrived,
+            by: By::Account([0; 16]),
+        };
+        let cheat = Device { since: 0, stopped: Some(40 * DAY), contradicted: Some(40 * DAY) };
+        Life {
+            unit: 100,
+            tier: 2,
+            payments: vec![
+                paid(5, 90_000, true),
+                paid(35, 10_000, true),
+                paid(50, 30_000, true),
+                paid(50, 70_000, false),
+            ],
+            devices: vec![cheat, Device { since: 45 * DAY, ..Device::default() }],
+            disputes: vec![10 * DAY..20 * DAY, 48 * DAY..YEAR],
+            ..Life::default()
+        }
+    }
+
+    #[test]
+    fn facts_are_those_of_their_moment() {
+        assert_eq!(life().at(50 * DAY).facts(), Facts([50, 2, 200, 2, 1, 1, 5, 1, 1_000]));
+        assert_eq!(life().at(30 * DAY).facts(), Facts([30, 1, 900, 2, 0, 0, 30, 0, 0]));
+    }
+
+    #[test]
+    fn a_case_waits_thirty_days_for_its_label() {
+        let labels = |day| life().cases(day * DAY).map(|it| it.is_loss).collect::<Vec<_>>();
+        assert_eq!((labels(59), labels(91)), (vec![false], vec![false, true, false]));
+    }
+}

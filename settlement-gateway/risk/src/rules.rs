@@ -1,0 +1,337 @@
+//! Rules for single payments: which of them a payment meets, and what follows.
+
+use crate::DAY;
+use crate::card::{Card, Score};
+use crate::life::{Moment, Payment};
+use serde::{Deserialize, Serialize};
+use std::ops::RangeInclusive;
+use utoipa::ToSchema;
+
+/// A payee is new who was not paid for so long: no rule looks further back.
+pub const HORIZON: u64 = 90 * DAY;
+/// Payments from which on a customer has a usual sum.
+const USUAL_FROM: u64 = 3;
+
+/// What a rule looks at.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+#[schema(as = RuleKind)]
+pub enum Kind {
+    /// More payments within an hour than the threshold.
+    Velocity,
+    /// More than so many times the mean of the last 30 days.
+    Amount,
+    /// From that hour at the bank until another.
+    Hour,
+    /// To somebody who was not paid in so many days.
+    NewPayee,
+    /// A device of the account has contradicted itself in so many days.
+    Contradicted,
+    /// More than so many kilometres from the shop.
+    Distance,
+    /// The payer's score is that or more.
+    Score,
+}
+
+impl Kind {
+    /// All of them.
+    pub const ALL: [Self; 7] = [
+        Self::Velocity,
+        Self::Amount,
+        Self::Hour,
+        Self::NewPayee,
+        Self::Contradicted,
+        Self::Distance,
+        Self::Score,
+    ];
+
+    /// What it is called in commands and answers.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Velocity => "velocity",
+            Self::Amount => "amount",
+            Self::Hour => "hour",
+            Self::NewPayee => "new_payee",
+            Self::Contradicted => "contradicted",
+            Self::Distance => "distance",
+            Self::Score => "score",
+        }
+    }
+
+    /// Whether it looks at what phones have paid, too. They tell no place, and what the payer's past says is in the limit already.
+    pub fn is_for_phones(self) -> bool {
+        matches!(self, Self::Velocity | Self::Amount | Self::Hour | Self::NewPayee)
+    }
+
+    /// Its usual threshold, those that it may have, and what they count.
+    fn thresholds(self) -> (f64, RangeInclusive<f64>, &'static str) {
+        match self {
+            Self::Velocity => (10.0, 1.0..=1_000.0, "a whole number of payments"),
+            Self::Amount => (5.0, 1.0..=1_000.0, "a factor"),
+            Self::Hour => (0.0, 0.0..=23.0, "a whole hour"),
+            Self::NewPayee => (90.0, 1.0..=90.0, "a whole number of days"),
+            Self::Contradicted => (90.0, 1.0..=3_650.0, "a whole number of days"),
+            Self::Distance => (20.0, 0.1..=20_000.0, "kilometres"),
+            Self::Score => (0.9, 0.001..=1.0, "a score"),
+        }
+    }
+}
+
+/// What becomes of an online payment that meets a rule.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+#[schema(as = RuleAction)]
+pub enum Action {
+    /// It passes.
+    Off,
+    /// It waits for a review, if its payer lets it.
+    Hold,
+    /// It is refused.
+    Refuse,
+}
+
+/// A rule as a bank has set it.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[schema(as = PaymentRule)]
+pub struct Rule {
+    /// Which.
+    pub rule: Kind,
+    /// What follows from it.
+    pub action: Action,
+    /// Where it begins.
+    pub threshold: f64,
+    /// For `hour`: the first hour that passes again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub until: Option<u8>,
+    /// Payments up to so many major units pass.
+    pub above: u32,
+}
+
+/// A payment, and all that rules ask about it.
+#[derive(Clone, Copy, Debug)]
+pub struct Attempt<'a> {
+    /// The payer's life just before.
+    pub before: Moment<'a>,
+    /// The payment.
+    pub payment: &'a Payment,
+    /// Its hour at the bank.
+    pub hour: u8,
+    /// How far the payer is from the shop, where both places are known.
+    pub kilometres: Option<f64>,
+    /// The bank's card.
+    pub card: &'a Card,
+}
+
+/// A rule that a payment has met.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[schema(as = MetRule)]
+pub struct Met {
+    /// Which.
+    pub rule: Kind,
+    /// How, in English.
+    pub text: String,
+}
+
+impl Rule {
+    /// As it is until a bank sets it: off.
+    pub fn usual(rule: Kind) -> Self {
+        Self {
+            rule,
+            action: Action::Off,
+            threshold: rule.thresholds().0,
+            until: (rule == Kind::Hour).then_some(5),
+            above: if rule == Kind::NewPayee { 1_000 } else { 0 },
+        }
+    }
+
+    /// Makes sure that it can be meant.
+    ///
+    /// # Errors
+    /// What to give instead.
+    pub fn check(&self) -> Result<(), String> {
+        let (name, (_, allowed, what)) = (self.rule.name(), self.rule.thresholds());
+        if !allowed.contains(&self.threshold)
+            || what.contains("whole") && self.threshold.fract() != 0.0
+        {
+            return Err(format!(
+                "the threshold of {name} is {what} from {} to {}",
+                allowed.start(),
+                allowed.end()
+            ));
+        }
+        match (self.rule, self.until) {
+            (Kind::Hour, Some(until @ 0..=24)) if f64::from(until) != self.threshold => Ok(()),
+            (Kind::Hour, _) => {
+                Err("it ends at another hour than it begins, from 0 to 24".to_owned())
+            }
+            (_, Some(_)) => Err(format!("only the rule hour has an end: leave it out for {name}")),
+            (_, None) => Ok(()),
+        }
+    }
+
+    /// What it looks for, in English.
+    pub fn words(&self) -> String {
+        let Self { threshold, above, .. } = *self;
+        let what = match self.rule {
+            Kind::Velocity => format!("more than {threshold} payments in an hour"),
+            Kind::Amount => format!("more than {threshold} times the payer's mean"),
+            Kind::Hour => format!("from {threshold}:00 until {}:00", self.until.unwrap_or(0)),
+            Kind::NewPayee => format!("to somebody not paid in {threshold} days"),
+            Kind::Contradicted => format!("a phone contradicted itself in {threshold} days"),
+            Kind::Distance => format!("more than {threshold} km from the shop"),
+            Kind::Score => format!("a score of {threshold} or more"),
+        };
+        if above > 0 { format!("{what}, above {above}") } else { what }
+    }
+
+    /// How a payment meets it, if it does; whether it is on or not.
+    pub fn met(&self, attempt: &Attempt) -> Option<Met> {
+        let (Attempt { before, payment, hour, kilometres, card }, threshold) =
+            (*attempt, self.threshold);
+        if payment.minor <= u64::from(self.above).saturating_mul(before.life.unit) {
+            return None;
+        }
+        let days = threshold as u64 * DAY;
+        let text = match self.rule {
+            Kind::Velocity => {
+                let count = before.last(3_600).len() + 1;
+                (count > threshold as usize).then(|| format!("{count} payments within an hour"))
+            }
+            Kind::Amount => {
+                let (count, mean) = before.usual();
+                let most = u128::from(mean) * (threshold * 1_000.0).round() as u128 / 1_000;
+                let is_much = count >= USUAL_FROM && u128::from(payment.minor) > most;
+                is_much.then(|| {
+                    format!("{} times the usual sum", (payment.minor + mean / 2) / mean.max(1))
+                })
+            }
+            Kind::Hour => {
+                let (from, until) = (threshold as u8, self.until?);
+                let is_in = if from < until {
+                    (from..until).contains(&hour)
+                } else {
+                    !(until..from).contains(&hour)
+                };
+                is_in.then(|| format!("paid between {from}:00 and {until}:00"))
+            }
+            Kind::NewPayee => {
+                let is_known =
+                    before.last(days).iter().rev().any(|it| it.has_arrived && it.to == payment.to);
+                (!is_known).then(|| "a new payee".to_owned())
+            }
+            Kind::Contradicted => {
+                let has =
+                    before.life.contradictions().any(|at| (at..at + days).contains(&before.at));
+                has.then(|| "a phone of the account has promised the same money twice".to_owned())
+            }
+            Kind::Distance => kilometres
+                .filter(|it| *it > threshold)
+                .map(|it| format!("{} km from the shop", it.ceil())),
+            Kind::Score => {
+                let score = card.score(&before.facts());
+                (score >= Score::nearest(threshold)).then(|| format!("a risk score of {score}"))
+            }
+        };
+        text.map(|text| Met { rule: self.rule, text })
+    }
+}
+
+/// What becomes of a payment by the strictest of the rules that it meets, and all of those.
+pub fn judge(rules: &[Rule], attempt: &Attempt) -> (Action, Vec<Met>) {
+    let on = rules.iter().filter(|it| it.action != Action::Off);
+    let (actions, met): (Vec<_>, _) =
+        on.filter_map(|it| Some((it.action, it.met(attempt)?))).unzip();
+    (actions.into_iter().max().unwrap_or(Action::Off), met)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::life::{By, Device, Life};
+
+    const NOW: u64 = 200 * DAY;
+
+    fn paid(ago: u64, minor: u64) -> Payment {
+        Payment { at: NOW - ago, minor, to: [1; 16], has_arrived: true, by: By::Account([0; 16]) }
+    }
+
+    fn meets(rule: Rule, life: &Life, minor: u64, hour: u8, kilometres: Option<f64>) -> bool {
+        let (before, payment, card) = (life.at(NOW), &paid(0, minor), &Card::usual());
+        rule.met(&Attempt { before, payment, hour, kilometres, card }).is_some()
+    }
+
+    fn after(payments: Vec<Payment>) -> Life {
+        Life { unit: 100, tier: 1, payments, ..Life::default() }
+    }
+
+    #[test]
+    fn velocity_counts_this_payment_and_those_of_the_last_hour() {
+        let meets = |ago, count| {
+            meets(Rule::usual(Kind::Velocity), &after(vec![paid(ago, 5); count]), 5, 12, None)
+        };
+        assert_eq!([meets(3_599, 9), meets(3_599, 10), meets(3_600, 10)], [false, true, false]);
+    }
+
+    #[test]
+    fn what_was_held_makes_no_sum_usual_and_no_payee_known() {
+        let held = Payment { has_arrived: false, ..paid(9, 900_000) };
+        let life = after([vec![paid(DAY, 100); 3], vec![held]].concat());
+        assert_eq!(
+            [500, 501].map(|it| meets(Rule::usual(Kind::Amount), &life, it, 12, None)),
+            [false, true]
+        );
+        assert!(!meets(
+            Rule::usual(Kind::Amount),
+            &after(vec![paid(DAY, 100); 2]),
+            900_000,
+            12,
+            None
+        ));
+        let is_new = |before, minor| {
+            meets(Rule::usual(Kind::NewPayee), &after(vec![before]), minor, 12, None)
+        };
+        assert_eq!([is_new(held, 100_000), is_new(held, 100_001)], [false, true]);
+        assert_eq!([89, 90].map(|days| is_new(paid(days * DAY, 1), 100_001)), [false, true]);
+    }
+
+    #[test]
+    fn hours_may_go_over_midnight() {
+        let hours = |threshold, until| {
+            let rule = Rule { threshold, until: Some(until), ..Rule::usual(Kind::Hour) };
+            (0..24).filter(|hour| meets(rule, &after(vec![]), 1, *hour, None)).collect::<Vec<_>>()
+        };
+        assert_eq!(
+            [hours(22.0, 2), hours(1.0, 3), hours(23.0, 24)],
+            [vec![0, 1, 22, 23], vec![1, 2], vec![23]]
+        );
+    }
+
+    #[test]
+    fn a_contradiction_counts_for_its_days() {
+        let meets = |days: u64| {
+            let devices =
+                vec![Device { contradicted: Some(NOW - days * DAY), ..Device::default() }];
+            meets(Rule::usual(Kind::Contradicted), &Life { devices, ..after(vec![]) }, 1, 12, None)
+        };
+        assert_eq!([0, 89, 90].map(meets), [true, true, false]);
+    }
+
+    #[test]
+    fn distance_counts_where_both_places_are_known() {
+        let meets = |it| meets(Rule::usual(Kind::Distance), &after(vec![]), 1, 12, it);
+        assert_eq!([None, Some(20.0), Some(20.01)].map(meets), [false, false, true]);
+    }
+
+    #[test]
+    fn a_rule_that_cannot_be_meant_is_refused() {
+        assert!(Kind::ALL.into_iter().all(|it| Rule::usual(it).check().is_ok()));
+        for (rule, threshold) in [
+            (Kind::Score, 90.0),
+            (Kind::Velocity, 2.5),
+            (Kind::Hour, 5.0),
+            (Kind::Amount, f64::NAN),
+        ] {
+            assert!(Rule { threshold, ..Rule::usual(rule) }.check().is_err(), "{rule:?}");
+        }
+    }
+}

@@ -1,0 +1,215 @@
+//! How far the bank trusts an account, and what follows from that (docs/risk.md). [`hundi_risk`] weighs; here it gets what the books and
+//! the register know.
+
+pub(crate) mod follow;
+pub(super) mod held;
+mod history;
+mod models;
+mod reviews;
+mod rules;
+pub(super) mod screen;
+pub(crate) mod watch;
+
+use super::command::{Call, Command, change, read};
+use super::{Service, accounts, limits};
+use crate::clock::now;
+use crate::problem::Problem;
+use crate::register::risk::{self, Set};
+use crate::store::AccountRow;
+use crate::wire::risk::{DeviceLimit, Next, Points, Reason, Risk, SetPlace, Told, Why};
+use crate::wire::staff::Role::Reviewer;
+use hundi_journal::account::CustomerId;
+use hundi_ledger::id::AuthorId;
+use hundi_ledger::money::{Amount, Currency};
+use hundi_node::money::{decimals, show as shown};
+use hundi_risk::card::Card;
+use hundi_risk::facts::{Facts, Input};
+use hundi_risk::life::MONTH;
+use hundi_risk::limit::{Way, told};
+use hundi_risk::place::Place;
+use hundi_risk::rules::{Action, Kind, Rule};
+use std::sync::Arc;
+use tokio::sync::{Mutex, Notify};
+
+pub(super) fn commands() -> Vec<Command> {
+    let own = [
+        read("/v1/accounts/{id}/risk", "An account's score, its limit, and the reasons.", show),
+        change(Reviewer, "/v1/accounts/{id}/place", "Say where a shop is.", place),
+    ];
+    own.into_iter()
+        .chain(rules::commands())
+        .chain(models::commands())
+        .chain(reviews::commands())
+        .collect()
+}
+
+/// What the parts of one gateway share for that.
+#[derive(Debug, Default)]
+pub(crate) struct Shared {
+    /// An account's payments are judged one after the other, or many at once would each be the first of their hour.
+    turns: [Mutex<()>; 32],
+    /// Held by whoever reads the whole journal.
+    reading: Mutex<()>,
+    /// Another model is in use.
+    switched: Notify,
+}
+
+/// What a bank goes by.
+#[derive(Debug)]
+pub(in crate::service) struct Policy {
+    rules: Vec<Set>,
+    model: u32,
+    card: Card,
+}
+
+impl Policy {
+    /// As it is: within a second, where there are several gateways.
+    async fn of(app: &Service) -> Result<Arc<Self>, Problem> {
+        let changes = app.desk.changes_of_logins();
+        if let Some((_, known)) = app.counter.policy.get(&()).filter(|it| it.0 == changes) {
+            return Ok(known);
+        }
+        let read = app.registered(|register| {
+            let model = risk::in_use(register)?;
+            let card = risk::card(register, model)?.unwrap_or_else(Card::usual);
+            Ok(Arc::new(Self { rules: risk::rules(register)?, model, card }))
+        });
+        let policy = read.await?;
+        app.counter.policy.keep((), (changes, Arc::clone(&policy)));
+        Ok(policy)
+    }
+
+    fn on(&self) -> impl Iterator<Item = &Set> {
+        self.rules.iter().filter(|it| it.rule.action != Action::Off)
+    }
+
+    fn rule(&self, kind: Kind) -> Rule {
+        self.rules.iter().map(|it| it.rule).find(|it| it.rule == kind).unwrap_or(Rule::usual(kind))
+    }
+}
+
+/// Whether pages ask where a payer is: at all, or for one shop.
+pub(crate) async fn asks_place(app: &Service, shop: Option<CustomerId>) -> Result<bool, Problem> {
+    let is_on = Policy::of(app).await?.rule(Kind::Distance).action != Action::Off;
+    let Some(shop) = shop.filter(|_| is_on) else { return Ok(is_on) };
+    Ok(app.registered(move |register| risk::place(register, &shop)).await?.is_some())
+}
+
+fn minor(major: u32, currency: Currency) -> Amount {
+    Amount::new(u64::from(major) * 10_u64.pow(decimals(currency))).unwrap_or(Amount::MAX)
+}
+
+/// An account as the bank sees it now.
+struct Weighed {
+    policy: Arc<Policy>,
+    facts: Facts,
+    allowed: Amount,
+}
+
+async fn weigh(app: &Service, account: CustomerId, currency: Currency) -> Result<Weighed, Problem> {
+    let (policy, life) =
+        (Policy::of(app).await?, history::of(app, account, currency, MONTH).await?);
+    let facts = life.at(now()).facts();
+    let allowed = minor(app.desk.rules.limit_tiers.limit(&policy.card, &facts), currency);
+    Ok(Weighed { policy, facts, allowed })
+}
+
+async fn show(Call { app, at: account, .. }: Call) -> Result<Risk, Problem> {
+    let (account, row) = accounts::find(&app, &account).await?;
+    render(&app, account, row).await
+}
+
+/// Whoever reads a limit brings it up to date: phone, desk and reasons never differ.
+async fn render(app: &Service, account: CustomerId, row: AccountRow) -> Result<Risk, Problem> {
+    let currency = row.currency;
+    let Weighed { policy, facts, allowed } = weigh(app, account, currency).await?;
+    if let Err(problem) = follow::set(app, account, allowed).await {
+        tracing::debug!(?problem, "a limit follows its score later");
+    }
+    let held = app.bank.ask(move |bank| {
+        let held = accounts::render(bank, &account, &row);
+        let works =
+            |it: &AuthorId| bank.authors().get(&it.key).is_some_and(|it| it.freeze.is_none());
+        let devices = accounts::devices(bank, &account).into_iter().filter(works).map(|it| it.key);
+        (held.balance_minor.saturating_add(held.reserved_minor), devices.collect())
+    });
+    let (money, devices) = held.await?;
+    let standings = limits::read(app, Some(devices)).await?;
+    let by_score = follow::among(app, &standings).await?;
+    let devices = standings.iter().map(|(key, standing)| DeviceLimit {
+        author: AuthorId { bank: app.number, key: *key }.to_string(),
+        limit_minor: standing.limit.minor(),
+        by_score: by_score.contains(key),
+    });
+    let reason =
+        |input: Input| Reason { input, value: facts[input], text: input.words(facts[input]) };
+    let next = |(way, days, limit): (&str, _, Amount)| Next {
+        way: way.to_owned(),
+        days,
+        limit_minor: limit.minor(),
+    };
+    let way = app.desk.rules.limit_tiers.next(&policy.card, &facts).map(|(way, limit)| match way {
+        Way::Cleared => ("cleared", None, minor(limit, currency)),
+        Way::Identity => ("identity", None, minor(limit, currency)),
+        Way::Days(days) => ("days", Some(days), minor(limit, currency)),
+    });
+    let why = Why {
+        currency: currency.code(),
+        limit_minor: allowed.minor().min(money),
+        reasons: told(&policy.card, &facts).map(reason).collect(),
+        next: (money < allowed.minor()).then_some(("money", None, allowed)).or(way).map(next),
+    };
+    let points =
+        |input| Points { reason: reason(input), points: policy.card.points(input, facts[input]) };
+    let place = app.registered(move |register| risk::place(register, &account)).await?;
+    Ok(Risk {
+        account: account.to_string(),
+        score: policy.card.score(&facts).number(),
+        model: policy.model,
+        allowed_minor: allowed.minor(),
+        says: says(&why, currency),
+        why,
+        base: policy.card.base,
+        inputs: Input::ALL.map(points).into(),
+        devices: devices.collect(),
+        place: place.map(|it| it.to_string()),
+    })
+}
+
+fn says(Why { limit_minor, reasons, next, .. }: &Why, currency: Currency) -> String {
+    let reasons: Vec<&str> = reasons.iter().map(|it| &*it.text).collect();
+    let now = format!("Your limit is {}: {}.", shown(*limit_minor, currency), reasons.join(", "));
+    let Some(Next { way, days, limit_minor }) = next else { return now };
+    let how = match (way.as_str(), days) {
+        (_, Some(1)) => "Tomorrow".to_owned(),
+        (_, Some(days)) => format!("In {days} days"),
+        ("money", _) => "With enough on your account".to_owned(),
+        ("identity", _) => "With your identity shown".to_owned(),
+        _ => "If the bank finds nothing wrong,".to_owned(),
+    };
+    format!("{now} {how} it becomes {}.", shown(*limit_minor, currency))
+}
+
+/// What a phone is told of its limit.
+pub(crate) async fn tell(
+    app: &Service,
+    phone: AuthorId,
+    account: CustomerId,
+    row: AccountRow,
+) -> Result<Told, Problem> {
+    if follow::among(app, &limits::read(app, Some(vec![phone.key])).await?).await?.is_empty() {
+        return Ok(Told { why: None, is_less: false });
+    }
+    let why = render(app, account, row).await?.why;
+    let standing = super::grants::show_author(app, phone).await?.standing;
+    let is_less = standing.is_some_and(|it| it.ended || it.limit.in_force_minor < why.limit_minor);
+    Ok(Told { why: Some(why), is_less })
+}
+
+async fn place(Call { app, at: account, .. }: Call, body: SetPlace) -> Result<Risk, Problem> {
+    let text = body.place.filter(|it| !it.trim().is_empty());
+    let place = text.map(|it| it.parse::<Place>()).transpose().map_err(Problem::input)?;
+    let (account, row) = accounts::find_open(&app, &account).await?;
+    app.registered(move |register| risk::set_place(register, &account, place)).await?;
+    render(&app, account, row).await
+}

@@ -1,0 +1,280 @@
+//! What has happened to an account, read from the journal and the register: the last of one account, or all of everybody. Both read an
+//! event in the same way, so a rule that is tried does what it will do.
+
+use crate::clock::now;
+use crate::own;
+use crate::problem::Problem;
+use crate::register::switches::DEVICE_TIER;
+use crate::register::{Register, details, if_migrated, risk};
+use crate::service::Service;
+use crate::service::owners::Owners;
+use crate::store::StoreError;
+use crate::wire::risk::{Matter, State};
+use hundi_journal::account::CustomerId;
+use hundi_journal::bank::Bank;
+use hundi_journal::event::{Change, Event};
+use hundi_journal::hold::Pot;
+use hundi_journal::input::{Operation, OperationKind, is_part};
+use hundi_journal::past::{Past, Topic};
+use hundi_journal::rebuild::is_advance;
+use hundi_journal::state::Opened;
+use hundi_ledger::id::{NetworkId, PublicKey, Serial};
+use hundi_ledger::money::Currency;
+use hundi_ledger::record::entry::Header;
+use hundi_ledger::record::network::Definition;
+use hundi_node::money::decimals;
+use hundi_risk::life::{By, Device, Life, MONTH, Payment, YEAR};
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+/// Events that are read of one account, and of each of its newest devices: at once, and at most.
+const EVENTS: (usize, usize) = (128, 2_048);
+const DEVICES_MAX: usize = 8;
+
+/// The journal at one moment.
+pub(super) struct Books {
+    pub(super) past: Past,
+    pub(super) network: NetworkId,
+    pub(super) owners: Owners,
+}
+
+impl Books {
+    pub(super) async fn now(app: &Service) -> Result<Self, Problem> {
+        let past = app.bank.ask(|bank| bank.past().clone()).await?;
+        Ok(Self { past, network: app.network, owners: Owners::now(app).await? })
+    }
+
+    /// Who has paid what by an event.
+    fn payment(&self, event: &Event) -> Option<(CustomerId, Payment)> {
+        match &event.change {
+            Change::Paid { entry, header, opened, .. } => {
+                self.by_phone(event, entry.0, &header.header, *opened, true)
+            }
+            Change::EntryReceived { header, .. } => {
+                let id = header.header.id(&self.network);
+                let entry = self.past.entry(&self.network, &id)?;
+                self.by_phone(event, id.0, &header.header, entry.opened?, !entry.paid.is_zero())
+            }
+            Change::Operated => {
+                let Operation { kind, amount, reference, .. } =
+                    Operation::of(event.transactions.first()?)?;
+                let OperationKind::Transfer { from, to } = kind else { return None };
+                let is_other = is_part(&reference)
+                    || is_advance(&reference)
+                    || own::made_by(&reference).is_some();
+                if is_other || Pot::of(&from).is_some() {
+                    return None;
+                }
+                let payee = Pot::of(&to).map_or(Some(to), |pot| self.passed_to(pot));
+                let (at, minor, by) = (event.at, amount.minor(), By::Account(reference));
+                Some((
+                    from,
+                    Payment {
+                        at,
+                        minor,
+                        to: payee.unwrap_or(to).0,
+                        has_arrived: payee.is_some(),
+                        by,
+                    },
+                ))
+            }
+            _ => None,
+        }
+    }
+
+    fn by_phone(
+        &self,
+        event: &Event,
+        id: [u8; 32],
+        header: &Header,
+        opened: Opened,
+        has_arrived: bool,
+    ) -> Option<(CustomerId, Payment)> {
+        let Opened::Payment { payee, .. } = opened else { return None };
+        let known = self.owners.of_device(&payee.key).filter(|_| payee.bank == header.author.bank);
+        let to = known.map_or_else(|| std::array::from_fn(|at| payee.key.0[at]), |it| it.0);
+        // A phone that was away brings many at once. Its clock counts as far as it can be right.
+        let signed =
+            Some(u64::from(header.time)).filter(|it| (*it..it + MONTH).contains(&event.at));
+        let paid = Payment {
+            at: signed.unwrap_or(event.at),
+            minor: header.amount.minor(),
+            to,
+            has_arrived,
+            by: By::Phone(id),
+        };
+        Some((self.owners.of_device(&header.author.key)?, paid))
+    }
+
+    /// Who has got what was held in a pot.
+    fn passed_to(&self, pot: Pot) -> Option<CustomerId> {
+        match Operation::of(&self.past.operation(&self.network, pot.sum())?)?.kind {
+            OperationKind::Transfer { from, to } if from == pot.account() => Some(to),
+            _ => None,
+        }
+    }
+
+    /// The newest events about something, back to a time.
+    fn back_to(&self, topic: &Topic, from: u64) -> Vec<Event> {
+        let mut found: Vec<Event> = Vec::new();
+        while found.len() < EVENTS.1 && found.last().is_none_or(|it| it.at >= from) {
+            let (before, wanted) =
+                (found.last().map_or(u64::MAX, |it| it.number), EVENTS.0.max(found.len()));
+            let part = self.past.about(&self.network, topic, before, wanted);
+            let is_last = part.len() < wanted;
+            found.extend(part);
+            if is_last {
+                break;
+            }
+        }
+        found
+    }
+}
+
+/// An account's devices, the newest first. The books in memory know that one is stopped, and not since when.
+fn devices(bank: &Bank, account: &CustomerId) -> Vec<(PublicKey, Device)> {
+    let device = |key: &PublicKey| {
+        let author = bank.authors().get(key)?;
+        // An enrolment has no time but its epoch.
+        let Definition { start, epoch_seconds, .. } = *bank.network().definition();
+        let epoch = author.grants.get(&Serial::ENROLMENT)?.grant.epoch.saturating_sub(1);
+        let enrolled = u64::from(start) + u64::from(epoch) * u64::from(epoch_seconds);
+        let granted = author.grants.values().nth(1).map(|it| it.grant.not_before.into());
+        let since = enrolled.min(granted.unwrap_or_else(now));
+        let contradicted = bank.cases().get(key).map(|case| case.opened);
+        // A bearer grant has a key, and is nobody's phone.
+        let is_phone =
+            contradicted.is_some() || !author.grants.values().any(|it| it.grant.is_bearer());
+        is_phone.then(|| (*key, Device { since, stopped: author.freeze.map(|_| 0), contradicted }))
+    };
+    let keys = bank.customers().get(account).into_iter().flat_map(|it| &it.authors);
+    let mut devices: Vec<_> = keys.filter_map(device).collect();
+    devices.sort_by_key(|(_, device)| Reverse(device.since));
+    devices
+}
+
+/// Adds what the register knows. Disputes and flags are a person's, on whichever account; what stays with the person is no payment.
+fn complete(
+    register: &dyn Register,
+    account: &CustomerId,
+    currency: Currency,
+    mut life: Life,
+) -> Result<Life, StoreError> {
+    let mut own = details::accounts(register, account)?;
+    own.extend(Some(*account).filter(|it| !own.contains(it)));
+    for account in &own {
+        for mark in risk::marks(register, Some(account))? {
+            let ends = mark.closed.filter(|_| mark.state == State::Cleared).unwrap_or(u64::MAX);
+            let marks =
+                if mark.matter == Matter::Dispute { &mut life.disputes } else { &mut life.flags };
+            marks.push(mark.at..ends.min(mark.at + YEAR));
+        }
+    }
+    life.payments.retain(|it| !own.contains(&CustomerId(it.to)));
+    life.payments.sort_by_key(|it| it.at);
+    life.since = life.devices.iter().map(|it| it.since).fold(life.since, u64::min);
+    life.tier = if_migrated(details::login(register, account))?.map_or(DEVICE_TIER, |it| it.tier);
+    Ok(Life { unit: 10_u64.pow(decimals(currency)), ..life })
+}
+
+/// An account now, with its payments of so many seconds.
+pub(super) async fn of(
+    app: &Service,
+    account: CustomerId,
+    currency: Currency,
+    seconds: u64,
+) -> Result<Life, Problem> {
+    let (books, now) = (Books::now(app).await?, now());
+    let (keys, devices): (Vec<_>, Vec<_>) =
+        app.bank.ask(move |bank| devices(bank, &account)).await?.into_iter().unzip();
+    let read = app.stored(move |journal| {
+        let own = Topic::Customer(account);
+        let since = books.past.since(&books.network, &own, 0, 1).first().map_or(now, |it| it.at);
+        let topics = keys.into_iter().take(DEVICES_MAX).map(Topic::Author).chain([own]);
+        let events = topics.flat_map(|topic| books.back_to(&topic, now.saturating_sub(seconds)));
+        let paid = events.filter_map(|event| {
+            Some((event.number, books.payment(&event).filter(|it| it.0 == account)?.1))
+        });
+        // After a clock that was ahead, the books have payments of the future.
+        let paid: BTreeMap<u64, Payment> =
+            paid.map(|(number, it)| (number, Payment { at: it.at.min(now), ..it })).collect();
+        journal.sound().map(|()| Life {
+            since,
+            devices,
+            payments: paid.into_values().collect(),
+            ..Life::default()
+        })
+    });
+    let life = read.await?;
+    app.registered(move |register| complete(register, &account, currency, life)).await
+}
+
+/// Everybody who has a device or has paid since then, with those payments. It reads the whole journal.
+pub(super) async fn of_all(app: &Service, from: u64) -> Result<Vec<Life>, Problem> {
+    let _alone = app.risk.reading.lock().await;
+    let books = Books::now(app).await?;
+    let read = app.stored(move |journal| {
+        let mut lives: BTreeMap<CustomerId, Life> = BTreeMap::new();
+        let mut fates: BTreeMap<PublicKey, Device> = BTreeMap::new();
+        journal.read(1, &mut |event| {
+            event.topics(&books.network, |topic| {
+                if let Topic::Customer(account) = topic {
+                    lives
+                        .entry(account)
+                        .or_insert_with(|| Life { since: event.at, ..Life::default() });
+                }
+            });
+            match event.change {
+                Change::Frozen { author, .. } => {
+                    _ = fates.entry(author).or_default().stopped.get_or_insert(event.at)
+                }
+                Change::Contradicted { author, .. } => {
+                    _ = fates.entry(author).or_default().contradicted.get_or_insert(event.at)
+                }
+                Change::WrittenOff { customer, .. } => {
+                    _ = lives.get_mut(&customer).map(|it| it.losses.push(event.at))
+                }
+                _ => {}
+            }
+            if let Some((payer, paid)) = (event.at >= from).then(|| books.payment(&event)).flatten()
+            {
+                lives
+                    .entry(payer)
+                    .or_insert_with(|| Life { since: event.at, ..Life::default() })
+                    .payments
+                    .push(paid);
+            }
+            event.number < books.past.last()
+        })?;
+        journal.sound().map(|()| (lives, fates))
+    });
+    let (mut lives, fates) = read.await?;
+    let mut all = Vec::new();
+    for accounts in app
+        .registered(|register| register.accounts())
+        .await?
+        .chunks(crate::limits::RENEWALS_AT_ONCE)
+    {
+        let accounts: Vec<_> =
+            accounts.iter().map(|(account, row)| (*account, row.currency)).collect();
+        let known = app.bank.ask(move |bank| {
+            accounts.into_iter().map(|it| (it, devices(bank, &it.0))).collect::<Vec<_>>()
+        });
+        let life = |(of, devices): ((CustomerId, Currency), Vec<(PublicKey, Device)>)| {
+            let dated = |(key, it): (PublicKey, Device)| {
+                fates.get(&key).map_or(it, |fate| Device { since: it.since, ..*fate })
+            };
+            let life =
+                lives.remove(&of.0).unwrap_or_else(|| Life { since: u64::MAX, ..Life::default() });
+            let life = Life { devices: devices.into_iter().map(dated).collect(), ..life };
+            (!life.devices.is_empty() || !life.payments.is_empty()).then_some((of, life))
+        };
+        let part: Vec<_> = known.await?.into_iter().filter_map(life).collect();
+        let whole = app.registered(move |register| {
+            let whole = |((account, currency), life)| complete(register, &account, currency, life);
+            part.into_iter().map(whole).collect::<Result<Vec<_>, _>>()
+        });
+        all.extend(whole.await?);
+    }
+    Ok(all)
+}

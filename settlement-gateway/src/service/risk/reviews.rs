@@ -1,0 +1,237 @@
+//! What people look at: held payments, phones' payments that have met a rule, disputes and fraud flags.
+
+use super::{follow, held};
+use crate::clock::now;
+use crate::problem::Problem;
+use crate::register::{details, risk};
+use crate::service::command::{Call, Command, act, change, find, read};
+use crate::service::{Service, accounts, parse, transfers};
+use crate::store::StoreError;
+use crate::wire::risk::{Mark, Matter, Review, Reviewed, Reviews, State};
+use crate::wire::staff::Role::{Reviewer, Support};
+use hundi_journal::account::CustomerId;
+use hundi_ledger::id::Hash;
+use hundi_node::pasted;
+use serde::Deserialize;
+use std::cmp::Reverse;
+use utoipa::IntoParams;
+
+pub(super) fn commands() -> Vec<Command> {
+    vec![
+        find("/v1/reviews", "Held payments, disputes and flags.", list),
+        read("/v1/reviews/{id}", "One of those.", show),
+        change(Support, "/v1/accounts/{id}/dispute", "Note a dispute.", |call, body| {
+            mark(call, body, Matter::Dispute)
+        }),
+        change(Support, "/v1/accounts/{id}/flag", "Note a suspicion of fraud.", |call, body| {
+            mark(call, body, Matter::Flag)
+        }),
+        act(
+            Reviewer,
+            "/v1/reviews/{id}/clear",
+            "Find nothing wrong: a held payment is paid.",
+            |call| close(call, State::Cleared),
+        ),
+        act(
+            Reviewer,
+            "/v1/reviews/{id}/confirm",
+            "Find something wrong: a held payment returns.",
+            |call| close(call, State::Confirmed),
+        ),
+    ]
+}
+
+const NOTE_BYTES_MAX: usize = 1_000;
+
+impl Review {
+    /// A new one, about nothing in particular.
+    pub(super) fn open(id: String, matter: Matter, account: CustomerId, at: u64) -> Self {
+        let (state, account, name) = (State::Open, account.to_string(), String::new());
+        Self {
+            id,
+            matter,
+            state,
+            account,
+            name,
+            at,
+            payment: None,
+            rules: Vec::new(),
+            note: None,
+            until: None,
+            closed: None,
+        }
+    }
+}
+
+/// Which reviews. Without it: all that are open.
+#[derive(Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+struct Which {
+    /// All of this customer, also those that are closed.
+    account: Option<String>,
+}
+
+async fn list(Call { app, .. }: Call, which: Which) -> Result<Reviews, Problem> {
+    let account = match &which.account {
+        Some(account) => Some(accounts::find(&app, account).await?.0),
+        None => None,
+    };
+    let found = app.registered(move |register| {
+        let Some(account) = account else {
+            let open = risk::OPEN.all(register)?.into_iter();
+            return open.filter_map(|it| risk::review(register, &it.id).transpose()).collect();
+        };
+        let mut all = Vec::new();
+        for account in details::accounts(register, &account)? {
+            all.extend(
+                [risk::marks(register, Some(&account))?, risk::held(register, &account)?].concat(),
+            );
+        }
+        Ok(all)
+    });
+    let mut reviews = shown(&app, found.await?).await?;
+    reviews.retain(|it| account.is_some() || it.state == State::Open);
+    reviews.sort_by_key(|it| {
+        (
+            it.state != State::Open,
+            it.until.filter(|_| it.state == State::Open).unwrap_or(u64::MAX),
+            Reverse(it.at),
+        )
+    });
+    Ok(Reviews { reviews })
+}
+
+/// As they are by now, with names.
+async fn shown(app: &Service, kept: Vec<Review>) -> Result<Vec<Review>, Problem> {
+    let mut all = Vec::with_capacity(kept.len());
+    for review in kept {
+        let waits = (review.matter, review.state) == (Matter::Held, State::Open);
+        all.extend(if waits { held::look(app, review).await? } else { Some(review) });
+    }
+    app.registered(move |register| {
+        let name = |account: &str| -> Result<Option<String>, StoreError> {
+            Ok(account
+                .parse()
+                .ok()
+                .map(|it| register.account(&it))
+                .transpose()?
+                .flatten()
+                .map(|row| row.name))
+        };
+        for review in &mut all {
+            review.name = name(&review.account)?.unwrap_or_default();
+            if let Some(Reviewed { to: Some(to), to_name, .. }) = &mut review.payment {
+                *to_name = name(to)?;
+            }
+        }
+        Ok(all)
+    })
+    .await
+}
+
+async fn one(app: &Service, id: &str) -> Result<Review, Problem> {
+    let id = parse::<CustomerId>(id, "review")?.to_string();
+    let kept = app.registered(move |register| risk::review(register, &id)).await?;
+    let found = shown(app, kept.into_iter().collect()).await?.pop();
+    found.ok_or_else(|| {
+        Problem::not_found("there is no such review: `risk reviews` lists the open ones")
+    })
+}
+
+async fn show(Call { app, at: id, .. }: Call) -> Result<Review, Problem> {
+    one(&app, &id).await
+}
+
+async fn mark(call: Call, body: Mark, matter: Matter) -> Result<Review, Problem> {
+    let (id, Call { app, at: account, .. }) =
+        (CustomerId(call.number(body.reference)?).to_string(), call);
+    let note = Some(accounts::line(&body.note, "note", NOTE_BYTES_MAX)?);
+    let (account, _) = accounts::find(&app, &account).await?;
+    let payment = match &body.payment {
+        Some(id) => Some(payment(&app, account, id).await?),
+        None => None,
+    };
+    let new = Review { payment, note, ..Review::open(id, matter, account, now()) };
+    let kept = app.registered(move |register| {
+        // Two calls about one payment are one dispute.
+        let is_same = |it: &Review| {
+            it.id == new.id
+                || it.matter == matter
+                    && it.state != State::Cleared
+                    && it.payment.is_some()
+                    && it.payment == new.payment
+        };
+        match risk::marks(register, Some(&account))?.into_iter().find(is_same) {
+            Some(before) => Ok(Some(before.id)),
+            None if risk::review(register, &new.id)?.is_some() => Ok(None),
+            None => risk::keep(register, &new, None).map(|()| Some(new.id)),
+        }
+    });
+    let used =
+        || Problem::conflict("this reference was used for another review: choose another one");
+    let id = kept.await?.ok_or_else(used)?;
+    refresh(&app, account).await?;
+    one(&app, &id).await
+}
+
+/// A payment that an account has made or received, online or by a phone.
+async fn payment(app: &Service, account: CustomerId, id: &str) -> Result<Reviewed, Problem> {
+    let found = match pasted::parse::<Hash>(id) {
+        Ok(id) => {
+            let read = app.bank.ask(move |bank| {
+                let entry = bank.entry(&id)?;
+                let payer = bank.authors().get(&entry.header.header.author.key)?;
+                let payee = entry.opened.and_then(|it| bank.authors().get(&it.payee().key));
+                let is_own =
+                    payer.customer == account || payee.is_some_and(|it| it.customer == account);
+                is_own.then(|| {
+                    (id.to_string(), payer.currency.code(), entry.header.header.amount.minor())
+                })
+            });
+            read.await?
+        }
+        Err(_) => {
+            let paid = transfers::read(app, parse::<CustomerId>(id, "payment")?.0).await?;
+            [paid.from, paid.to].contains(&account.to_string()).then_some((
+                paid.id,
+                paid.currency,
+                paid.amount_minor,
+            ))
+        }
+    };
+    let (id, currency, amount_minor) = found
+        .ok_or_else(|| Problem::not_found("this account has made or received no such payment"))?;
+    Ok(Reviewed { id, currency, amount_minor, to: None, to_name: None })
+}
+
+/// What was found of a dispute or flag can be changed later; money that has moved stays where it is.
+async fn close(Call { app, at: id, .. }: Call, state: State) -> Result<Review, Problem> {
+    let review = one(&app, &id).await?;
+    if review.matter == Matter::Held {
+        held::decide(&app, &review, state == State::Cleared).await?;
+    } else if review.state != state {
+        let account = parse(&review.account, "account")?;
+        let closed = Review { state, closed: Some(now()), name: String::new(), ..review };
+        app.registered(move |register| risk::keep(register, &closed, None)).await?;
+        refresh(&app, account).await?;
+    }
+    let review = one(&app, &id).await?;
+    match review.state {
+        _ if review.state == state => Ok(review),
+        State::Open => Err(Problem::unavailable("this payment still waits: try again")),
+        State::Cleared => Err(Problem::conflict(
+            "this payment was released already: only its payee can give it back",
+        )),
+        State::Confirmed | State::Lapsed => {
+            Err(Problem::conflict("this payment has returned to its payer, who can pay anew"))
+        }
+    }
+}
+
+/// What counts against one account counts against all of the same person.
+pub(super) async fn refresh(app: &Service, account: CustomerId) -> Result<(), Problem> {
+    for account in app.registered(move |register| details::accounts(register, &account)).await? {
+        follow::refresh(app, account).await?;
+    }
+    Ok(())
+}

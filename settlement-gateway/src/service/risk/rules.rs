@@ -1,0 +1,112 @@
+//! Setting the rules for payments, and trying one on the last 30 days first.
+
+use super::{Policy, history};
+use crate::clock::now;
+use crate::problem::Problem;
+use crate::register::risk::{self, Set};
+use crate::service::command::{Call, Command, change, find, read};
+use crate::service::{Service, blocking};
+use crate::wire::risk::{ChangeRule, Counted, Matter, Policy as Told, SetRule, State, Trial};
+use crate::wire::staff::Role::Reviewer;
+use data_encoding::HEXLOWER;
+use hundi_risk::life::{By, MONTH};
+use hundi_risk::rules::{Action, Attempt, HORIZON, Kind, Rule};
+use std::collections::BTreeSet;
+
+pub(super) fn commands() -> Vec<Command> {
+    vec![
+        read(
+            "/v1/risk",
+            "The scorecard, the rules for payments, and the models.",
+            |call: Call| async move { show(&call.app).await },
+        ),
+        change(Reviewer, "/v1/risk/rule", "Set a rule for payments.", set),
+        find("/v1/risk/trial", "What a rule would have done in the last 30 days.", trial)
+            .of(Reviewer),
+    ]
+}
+
+fn shown(rule: Rule) -> SetRule {
+    SetRule { text: rule.words(), rule }
+}
+
+pub(super) async fn show(app: &Service) -> Result<Told, Problem> {
+    let policy = Policy::of(app).await?;
+    Ok(Told {
+        model: policy.model,
+        card: policy.card.clone(),
+        tiers: app.desk.rules.limit_tiers.to_string(),
+        rules: Kind::ALL.map(|kind| shown(policy.rule(kind))).into(),
+        models: app.registered(risk::models).await?,
+    })
+}
+
+fn changed(policy: &Policy, how: ChangeRule) -> Result<Rule, Problem> {
+    let was = policy.rule(how.rule);
+    let rule = Rule {
+        action: how.action.unwrap_or(was.action),
+        threshold: how.threshold.unwrap_or(was.threshold),
+        until: how.until.or(was.until),
+        above: how.above.unwrap_or(was.above),
+        ..was
+    };
+    rule.check().map(|()| rule).map_err(Problem::input)
+}
+
+async fn set(Call { app, .. }: Call, body: ChangeRule) -> Result<Told, Problem> {
+    // Not what this gateway remembers: another one may have changed it since.
+    app.desk.logins_changed();
+    let policy = Policy::of(&app).await?;
+    let (rule, last) = (changed(&policy, body)?, app.bank.ask(|bank| bank.events()).await?);
+    let was_on = policy.on().find(|it| it.rule.rule == rule.rule && rule.action != Action::Off);
+    let set = Set { rule, after: was_on.map_or(last, |it| it.after) };
+    app.registered(move |register| risk::set_rule(register, &set)).await?;
+    app.desk.logins_changed();
+    show(&app).await
+}
+
+async fn trial(Call { app, .. }: Call, how: ChangeRule) -> Result<Trial, Problem> {
+    let policy = Policy::of(&app).await?;
+    let (rule, from) = (changed(&policy, how)?, now().saturating_sub(MONTH));
+    if rule.rule == Kind::Distance {
+        let detail = "the bank keeps no payer's place, so distance cannot be tried on the past: switch it on with `hold` and see the reviews";
+        return Err(Problem::conflict(detail));
+    }
+    let lives = history::of_all(&app, from.saturating_sub(HORIZON)).await?;
+    let marks = app.registered(|register| risk::marks(register, None)).await?.into_iter();
+    let disputes = marks.filter(|it| it.matter == Matter::Dispute && it.state != State::Cleared);
+    let disputed: BTreeSet<Vec<u8>> =
+        disputes.filter_map(|it| HEXLOWER.decode(it.payment?.id.as_bytes()).ok()).collect();
+    let zone = app.desk.rules.zone.clone();
+    let [online, phones] = blocking(move || {
+        let mut all = [Counted::default(); 2];
+        for life in &lives {
+            let before = all;
+            for (before, payment) in life.before_each().filter(|(_, it)| it.at >= from) {
+                let (counted, id) = match &payment.by {
+                    By::Account(reference) => (&mut all[0], &reference[..]),
+                    By::Phone(entry) => (&mut all[1], &entry[..]),
+                };
+                let attempt = Attempt {
+                    before,
+                    payment,
+                    hour: zone.hour(payment.at),
+                    kilometres: None,
+                    card: &policy.card,
+                };
+                let (met, disputed) =
+                    (u64::from(rule.met(&attempt).is_some()), u64::from(disputed.contains(id)));
+                counted.payments += 1;
+                counted.disputed += disputed;
+                counted.met += met;
+                counted.met_disputed += met * disputed;
+            }
+            all.iter_mut()
+                .zip(before)
+                .for_each(|(now, before)| now.accounts += u64::from(now.met > before.met));
+        }
+        all
+    })
+    .await?;
+    Ok(Trial { rule: shown(rule), online, phones: rule.rule.is_for_phones().then_some(phones) })
+}

@@ -1,0 +1,114 @@
+//! Whether an online payment passes the bank's rules, waits for a review, or is refused.
+
+use super::{Policy, held, history};
+use crate::clock::now;
+use crate::problem::Problem;
+use crate::register::{holds, risk};
+use crate::service::customer::Customer;
+use crate::service::money::Transfer;
+use crate::service::{Service, transfers};
+use hundi_api::counter::Place as Said;
+use hundi_journal::account::CustomerId;
+use hundi_journal::hold::Pot;
+use hundi_risk::life::{By, Payment};
+use hundi_risk::place::Place;
+use hundi_risk::rules::{Action, Attempt, HORIZON, Rule, judge};
+use tokio::sync::MutexGuard;
+
+/// What a payer says for the rules.
+#[derive(Clone, Copy, Debug, Default)]
+pub(in crate::service) struct Terms {
+    place: Option<Place>,
+    /// For how many seconds the payment may wait.
+    wait: Option<u64>,
+    /// Whether it could, if its payer let it.
+    can_wait: bool,
+}
+
+impl Terms {
+    /// Of a payment that somebody else has asked for, and waits for.
+    pub(in crate::service) fn at(place: Option<Said>) -> Result<Self, Problem> {
+        let place = place.map(|Said { latitude, longitude }| Place { latitude, longitude });
+        if place.is_some_and(|it| !it.is_on_earth()) {
+            let detail = "a place has a latitude from -90 to 90 and a longitude from -180 to 180, in degrees";
+            return Err(Problem::input(detail).because("place"));
+        }
+        Ok(Self { place, ..Self::default() })
+    }
+
+    /// The same of one that can wait, and may if so many seconds are given.
+    pub(in crate::service) fn waiting(self, wait: Option<u64>) -> Self {
+        Self { wait, can_wait: true, ..self }
+    }
+}
+
+/// A payment that may be made.
+pub(in crate::service) struct Passed<'a> {
+    /// The pot that it goes to, if it waits.
+    pub(in crate::service) held: Option<Pot>,
+    /// The payer's next one is judged when this one is in the books.
+    _turn: Option<MutexGuard<'a, ()>>,
+}
+
+/// Judges a payment. One that was made before passes: the journal takes it no second time.
+pub(in crate::service) async fn screen<'a>(
+    app: &'a Service,
+    me: &Customer,
+    paid: &Transfer,
+) -> Result<Passed<'a>, Problem> {
+    let (policy, Transfer { reference, from, to, currency, amount, terms, .. }) =
+        (Policy::of(app).await?, paid.clone());
+    let rules: Vec<Rule> = policy.on().map(|it| it.rule).collect();
+    if rules.is_empty() || me.has(&to) {
+        return Ok(Passed { held: None, _turn: None });
+    }
+    let turn = Some(app.risk.turns[usize::from(from.0[15]) % app.risk.turns.len()].lock().await);
+    let life = history::of(app, from, currency, HORIZON).await?;
+    let payee = app.registered(move |register| {
+        // A share is for whoever gets the sum.
+        let hold = Pot::of(&to).map(|pot| holds::of(register, &pot)).transpose()?.flatten();
+        let to = hold.map_or(to, |it| CustomerId(it.to));
+        Ok((to, terms.place.map(|_| risk::place(register, &to)).transpose()?.flatten()))
+    });
+    let ((payee, shop), at) = (payee.await?, now());
+    let payment = &Payment {
+        at,
+        minor: amount.minor(),
+        to: payee.0,
+        has_arrived: true,
+        by: By::Account(reference),
+    };
+    let kilometres = terms.place.zip(shop).map(|(payer, shop)| payer.kilometres(&shop));
+    let attempt = Attempt {
+        before: life.at(at),
+        payment,
+        hour: app.desk.rules.zone.hour(at),
+        kilometres,
+        card: &policy.card,
+    };
+    let (action, met) = judge(&rules, &attempt);
+    if action == Action::Off || transfers::made(app, reference).await?.is_some() {
+        return Ok(Passed { held: None, _turn: turn });
+    }
+    let (code, what, next) = match (action, terms.wait) {
+        (Action::Hold, Some(wait)) => {
+            return Ok(Passed { held: Some(held::open(app, paid, wait, met).await?), _turn: turn });
+        }
+        (Action::Hold, None) if terms.can_wait => (
+            "needs-review",
+            "looks at such a payment first",
+            "send it with `may_wait`, or ask your bank",
+        ),
+        (Action::Hold, None) => (
+            "cannot-wait",
+            "looks at such a payment first, and this one cannot wait",
+            "pay the account itself and let that wait, or ask your bank",
+        ),
+        _ => ("refused-by-rule", "does not make such a payment", "ask your bank"),
+    };
+    let reasons: Vec<&str> = met.iter().map(|it| &*it.text).collect();
+    let detail = format!("the bank {what} ({}). Nothing was paid: {next}", reasons.join("; "));
+    Err(Problem::forbidden(detail)
+        .because(code)
+        .by_rules(met.iter().map(|it| it.rule.name()).collect()))
+}

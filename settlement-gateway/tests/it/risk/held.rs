@@ -1,0 +1,189 @@
+//! Payments that wait for a review: released, refused, taken back, and forgotten until their date.
+
+use super::rules::rule;
+use super::{at_a_bank, close};
+use crate::client::Api;
+use crate::counter::customer;
+use crate::desk::{deed, member};
+use crate::events::{all, text};
+use crate::gateway::{balance, until};
+use hundi_journal::account::CustomerId;
+use hundi_journal::hold::Pot;
+use serde_json::{Value, json};
+
+/// Two customers at a bank that holds every payment to a new payee.
+struct Two {
+    asha: Api,
+    ravi: Api,
+    accounts: [String; 2],
+}
+
+impl Two {
+    fn new(bank: &Api, people: &Api) -> Self {
+        let (asha, from) = customer(bank, people, "Asha", "+91 98765 43210", 10_000);
+        let (ravi, to) = customer(bank, people, "Ravi", "+91 98765 43211", 0);
+        rule(bank, json!({ "rule": "new_payee", "action": "hold", "above": 0 }));
+        Self { asha, ravi, accounts: [from, to] }
+    }
+
+    fn pay(&self, key: &str, may_wait: bool) -> (u16, Value) {
+        self.asha.move_by(key, "/v1/payments", &json!({ "to": self.accounts[1], "amount_minor": 700, "memo": "चाय", "may_wait": may_wait }))
+    }
+
+    fn balances(&self, bank: &Api) -> [u64; 2] {
+        self.accounts.each_ref().map(|it| balance(bank, it))
+    }
+}
+
+fn heard(who: &Api, paid: &Value) -> Vec<Value> {
+    all(who, "0", 100)
+        .into_iter()
+        .filter(|it| it["id"] == paid["id"])
+        .map(|it| it["type"].clone())
+        .collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_held_payment_is_released_once_and_can_be_given_back() {
+    at_a_bank(|bank, people| {
+        let two = Two::new(bank, &people);
+        let (status, refused) = two.pay("a", false);
+        assert_eq!(
+            (status, &refused["code"], two.balances(bank)),
+            (403, &json!("needs-review"), [10_000, 0])
+        );
+        let (status, held) = two.pay("a", true);
+        assert_eq!(
+            (status, &held["to"], &held["review"]["reasons"]),
+            (202, &json!(two.accounts[1]), &json!(["a new payee"])),
+            "{held}"
+        );
+        assert_eq!((two.pay("a", true), two.balances(bank)), ((202, held.clone()), [9_300, 0]));
+        assert_eq!(two.pay("a", false).1["code"], "held", "200 says that the payee has it");
+        let path = format!("/v1/payments/{}", text(&held["id"]));
+        assert_eq!((two.asha.get(&path).0, two.ravi.get(&path).0), (200, 404));
+        // Its terms name a share, which is no way round.
+        let share =
+            CustomerId(Pot::new(&text(&held["id"]).parse::<CustomerId>().unwrap().0, 0).share(0));
+        assert_eq!(two.asha.post(&format!("/v1/requests/{share}/accept"), &json!({})).0, 404);
+
+        let review = bank.read("/v1/reviews")["reviews"][0].clone();
+        assert_eq!(
+            [&review["id"], &review["name"], &review["payment"]["to_name"]],
+            [&held["id"], &json!("Asha"), &json!("Ravi")]
+        );
+        let release = format!("/v1/reviews/{}/clear", text(&held["id"]));
+        assert_eq!(deed(&member(bank, "sunil", "support"), &release, json!({}), "She confirms it")["state"], "waits");
+        let done = deed(&member(bank, "meera", "reviewer"), &release, json!({}), "She confirms it");
+        assert_eq!([&done["state"], &done["account"]], [&json!("done"), &json!(two.accounts[0])]);
+        assert_eq!(
+            [close(bank, &held, "clear").0, close(bank, &held, "confirm").0, two.pay("a", false).0],
+            [200, 409, 200]
+        );
+        assert_eq!(
+            (two.balances(bank), &bank.read("/v1/reviews")["reviews"]),
+            ([9_300, 700], &json!([]))
+        );
+        assert_eq!(heard(&two.asha, &held), ["payment.held", "payment.released"]);
+
+        let came =
+            bank.read(&format!("/v1/accounts/{}/payments", two.accounts[1]))["payments"][0].clone();
+        assert_eq!(
+            [&came["other_name"], &came["memo"], &came["hold"]],
+            [&json!("Asha"), &json!("चाय"), &Value::Null]
+        );
+        for (id, minor, returned) in
+            [(&came["id"], json!(200), 200), (&held["id"], Value::Null, 700)]
+        {
+            let (_, back) = two.ravi.move_by(
+                text(id),
+                &format!("/v1/payments/{}/refunds", text(id)),
+                &json!({ "amount_minor": minor }),
+            );
+            assert_eq!(
+                [&back["returned_minor"], &back["from"]],
+                [&json!(returned), &json!(two.accounts[0])],
+                "{back}"
+            );
+        }
+        assert_eq!(
+            (two.balances(bank), &bank.read("/v1/holds")["holds"]),
+            ([10_000, 0], &json!([]))
+        );
+        assert_eq!(two.pay("b", true).0, 200, "the payee is known now");
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_held_payment_returns_when_it_is_refused_taken_back_or_forgotten() {
+    at_a_bank(|bank, people| {
+        let two = Two::new(bank, &people);
+        let [refused, withdrawn] = ["a", "b"].map(|key| two.pay(key, true).1);
+        assert_eq!(close(bank, &refused, "confirm").1["state"], "confirmed");
+        assert_eq!(
+            (two.pay("a", true).1["code"].clone(), close(bank, &refused, "clear").0),
+            (json!("declined"), 409)
+        );
+        two.asha.ok(&format!("/v1/holds/{}/cancel", text(&withdrawn["id"])), &json!({}));
+        assert_eq!((close(bank, &withdrawn, "clear").0, two.balances(bank)), (409, [10_000, 0]));
+        let lines =
+            bank.read(&format!("/v1/accounts/{}/payments", two.accounts[0]))["payments"].clone();
+        assert_eq!(
+            [&lines[0]["refund_of"], &lines[0]["review"]],
+            [&withdrawn["id"], &json!("withdrawn")]
+        );
+
+        // Nobody looks at it, or asks for it.
+        let body =
+            json!({ "to": two.accounts[1], "amount_minor": 900, "may_wait": true, "wait_s": 2 });
+        two.asha.move_by("c", "/v1/payments", &body);
+        let events =
+            until(&two.asha, "/v1/events", |it| it.to_string().contains("payment.expired"));
+        let forgotten = events["events"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .rfind(|it| it["type"] == "payment.held")
+            .unwrap();
+        assert_eq!((two.balances(bank), close(bank, forgotten, "clear").0), ([10_000, 0], 409));
+        assert_eq!(
+            bank.read(&format!("/v1/reviews/{}", text(&forgotten["id"])))["state"],
+            "lapsed"
+        );
+        assert_eq!(two.asha.move_by("c", "/v1/payments", &body).1["code"], "not-released");
+        assert_eq!(heard(&two.asha, &refused), ["payment.held", "payment.declined"]);
+        assert!(
+            all(&two.ravi, "0", 100).iter().all(|it| !text(&it["type"]).starts_with("payment"))
+        );
+        assert_eq!(
+            bank.read(&format!("/v1/accounts/{}/risk", two.accounts[0]))["inputs"][5]["value"],
+            0,
+            "it is no fraud flag"
+        );
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn of_two_who_decide_at_once_one_does_and_few_payments_wait() {
+    at_a_bank(|bank, people| {
+        let two = Two::new(bank, &people);
+        let too_much = json!({ "to": two.accounts[1], "amount_minor": 10_001, "may_wait": true });
+        assert_eq!(two.asha.move_by("0", "/v1/payments", &too_much).1["code"], "funds");
+        let held: Vec<Value> = (0..10).map(|key| two.pay(&key.to_string(), true).1).collect();
+        assert_eq!(two.pay("more", true).1["code"], "many-wait");
+        let mut released = 0;
+        for paid in &held {
+            let answers = std::thread::scope(|scope| {
+                ["clear", "confirm"]
+                    .map(|it| scope.spawn(move || close(bank, paid, it).0))
+                    .map(|it| it.join().unwrap())
+            });
+            assert!(answers == [200, 409] || answers == [409, 200], "{answers:?}");
+            released += u64::from(answers[0] == 200);
+        }
+        assert_eq!(two.balances(bank), [10_000 - released * 700, released * 700]);
+    })
+    .await;
+}

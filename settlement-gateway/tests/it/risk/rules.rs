@@ -1,0 +1,244 @@
+//! Each rule on real payments, and tried on the past.
+
+use super::{ASHA, SHOP, after, asks, at_a_bank, close, limit, mark, newest, now, set};
+use crate::client::Api;
+use crate::counter::customer;
+use crate::events::text;
+use crate::gateway::{balance, open, until};
+use hundi_people::Person;
+use serde_json::{Value, json};
+use std::sync::atomic::{AtomicU32, Ordering};
+
+pub(super) fn rule(bank: &Api, body: Value) {
+    bank.ok("/v1/risk/rule", &body);
+}
+
+/// The rules for which a new payment is refused; none if it is paid.
+fn met(who: &Api, to: impl ToString, minor: u64, place: Value) -> Value {
+    static KEYS: AtomicU32 = AtomicU32::new(0);
+    let body = json!({ "to": to.to_string(), "amount_minor": minor, "place": place });
+    let (status, answer) =
+        who.move_by(&KEYS.fetch_add(1, Ordering::Relaxed).to_string(), "/v1/payments", &body);
+    assert!(
+        status == 200 || (status, &answer["code"]) == (403, &json!("refused-by-rule")),
+        "{answer}"
+    );
+    answer["rules"].clone()
+}
+
+fn pays(who: &Api, to: impl ToString, minor: u64) -> Value {
+    met(who, to, minor, Value::Null)
+}
+
+fn logged_in(people: &Api, phone: &Person) -> Api {
+    let (at, author) = (now(), phone.author.to_string());
+    let question = json!({ "author": author, "at": at, "signature": phone.inquire(people.base(), "login", at).to_string() });
+    people.with_token(text(&people.ok("/v1/logins/device", &question)["token"]))
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn velocity_counts_payments_that_come_at_once() {
+    at_a_bank(|bank, people| {
+        let (asha, _) = customer(bank, &people, "Asha", "+91 98765 43210", 10_000);
+        let (_, to) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
+        let first = json!({ "to": to, "amount_minor": 100 });
+        let paid = asha.move_by("first", "/v1/payments", &first);
+        rule(bank, json!({ "rule": "velocity", "action": "refuse", "threshold": 4 }));
+        std::thread::scope(|scope| (0..12).for_each(|_| _ = scope.spawn(|| pays(&asha, &to, 100))));
+        assert_eq!((balance(bank, &to), pays(&asha, &to, 100)), (400, json!(["velocity"])));
+        assert_eq!(asha.move_by("first", "/v1/payments", &first), paid, "what was paid stays paid");
+        rule(bank, json!({ "rule": "velocity", "action": "off" }));
+        assert_eq!(
+            (pays(&asha, &to, 100), &bank.read("/v1/risk")["rules"][0]["threshold"]),
+            (Value::Null, &json!(4.0))
+        );
+        assert_eq!(bank.post("/v1/risk/rule", &json!({ "rule": "score", "threshold": 90 })).0, 400);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn amount_and_new_payee_go_by_ones_own_history() {
+    after(40, 51, |bank, people, phone| {
+        let (asha, (_, stranger)) = (logged_in(&people, &phone), open(bank, "Ravi", 12, 100, 100));
+        rule(bank, json!({ "rule": "amount", "action": "refuse" }));
+        rule(bank, json!({ "rule": "new_payee", "action": "refuse", "above": 200 }));
+        assert_eq!(pays(&asha, SHOP, 50_001), json!(["amount"]));
+        assert_eq!(pays(&asha, &stranger, 50_001), json!(["amount", "new_payee"]));
+        assert_eq!(pays(&asha, &stranger, 20_001), json!(["new_payee"]));
+        assert_eq!(
+            [
+                pays(&asha, SHOP, 50_000),
+                pays(&asha, &stranger, 20_000),
+                pays(&asha, &stranger, 20_001)
+            ],
+            [Value::Null, Value::Null, Value::Null]
+        );
+        let refusals = bank.read(&format!("/v1/accounts/{ASHA}/refusals")).to_string();
+        assert!(refusals.contains("(5 times the usual sum; a new payee)"), "{refusals}");
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn hour_and_score_leave_no_way_round_by_a_request_or_a_share() {
+    at_a_bank(|bank, people| {
+        let (asha, from) = customer(bank, &people, "Asha", "+91 98765 43210", 10_000);
+        let (ravi, to) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
+        // The hour may turn meanwhile.
+        let hours = |from: u64| json!({ "rule": "hour", "action": "refuse", "threshold": (now() / 3_600 + from) % 24, "until": (now() / 3_600 + from + 3) % 24 });
+        rule(bank, hours(0));
+        assert_eq!(pays(&asha, &to, 100), json!(["hour"]));
+        rule(bank, hours(6));
+        rule(bank, json!({ "rule": "score", "action": "refuse" }));
+        assert_eq!(pays(&asha, &to, 100), Value::Null);
+        mark(bank, &from, "dispute");
+        assert_eq!(pays(&asha, &to, 100), json!(["score"]));
+        rule(bank, json!({ "rule": "score", "action": "hold" }));
+        let (_, request) = ravi.move_by("r", "/v1/requests", &json!({ "from": from, "amount_minor": 700 }));
+        ravi.ok("/v1/holds", &json!({ "reference": "5a".repeat(16), "to": to, "shares": [{ "from": from, "amount_minor": 700 }] }));
+        let share = asha.read(&format!("/v1/holds/{}", "5a".repeat(16)))["shares"][0]["request"].clone();
+        for id in [&request["id"], &share] {
+            assert_eq!(asha.post(&format!("/v1/requests/{}/accept", text(id)), &json!({})).1["code"], "cannot-wait");
+        }
+        assert_eq!(balance(bank, &from), 9_900);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn contradicted_is_about_the_account_of_a_phone_that_promised_twice() {
+    at_a_bank(|bank, people| {
+        let (asha, from) = customer(bank, &people, "Asha", "+91 98765 43210", 10_000);
+        let (shop, to) = open(bank, "Ravi", 12, 100, 100);
+        let mut phone = crate::gateway::device(bank, 11);
+        let sealing = phone.sealing.public().to_string();
+        bank.ok("/v1/grants", &json!({ "account": from, "author": phone.author.to_string(), "sealing_key": sealing, "limit_minor": 500 }));
+        rule(bank, json!({ "rule": "contradicted", "action": "refuse" }));
+        assert_eq!(pays(&asha, &to, 100), Value::Null);
+        let copy = phone.log.clone();
+        let first = phone.pay(&shop, 400).item;
+        phone.log = copy;
+        bank.submit(&[first, phone.pay(&shop, 300).item]);
+        assert_eq!(pays(&asha, &to, 100), json!(["contradicted"]));
+        assert!(text(&bank.read(&format!("/v1/accounts/{from}/risk"))["says"]).contains("1 fraud flag"));
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn distance_counts_where_both_places_are_known_and_pages_ask_only_then() {
+    at_a_bank(|bank, people| {
+        let (asha, _) = customer(bank, &people, "Asha", "+91 98765 43210", 10_000);
+        let (phone, to) = open(bank, "Ravi", 12, 100, 100);
+        let north = |latitude: f64| json!({ "latitude": latitude, "longitude": 77.5 });
+        let asked = || {
+            [asha.read(&format!("/v1/payees/{to}")), asks(&people, &phone, "/v1/account", "")]
+                .map(|it| it["asks_place"] == true)
+        };
+        let place = format!("/v1/accounts/{to}/place");
+        assert_eq!(
+            bank.ok(&place, &json!({ "place": "13° N, 77.5° E" }))["place"],
+            "13.00000, 77.50000"
+        );
+        assert_eq!((asked(), met(&asha, &to, 1, north(14.0))), ([false, false], Value::Null));
+        rule(bank, json!({ "rule": "distance", "action": "refuse" }));
+        // 19.9 km, 20.1 km, and nobody knows.
+        assert_eq!(
+            [north(13.179), north(13.181), Value::Null].map(|it| met(&asha, &to, 1, it)),
+            [Value::Null, json!(["distance"]), Value::Null]
+        );
+        assert_eq!(asked(), [true, true]);
+        assert_eq!(
+            asha.move_by(
+                "x",
+                "/v1/payments",
+                &json!({ "to": to, "amount_minor": 1, "place": north(91.0) })
+            )
+            .1["code"],
+            "place"
+        );
+        assert_eq!(
+            (
+                bank.post(&place, &json!({ "place": "Main Road" })).0,
+                bank.get("/v1/risk/trial?rule=distance").0
+            ),
+            (400, 409)
+        );
+        bank.ok(&place, &json!({}));
+        assert_eq!((asked()[0], met(&asha, &to, 1, north(14.0))), (false, Value::Null));
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_a_phone_has_paid_stays_paid_and_lowers_its_next_limit() {
+    after(61, 51, |bank, _, mut phone| {
+        let (shop, to) = open(bank, "Ravi", 12, 100, 100);
+        let half = newest(&set(bank, &phone, None));
+        bank.submit(&[phone.pay_under(half, &shop, 60_000).item]);
+        rule(bank, json!({ "rule": "amount", "action": "refuse" }));
+        let paid = [phone.pay_under(half, &shop, 100), phone.pay_under(half, &shop, 80_000)];
+        assert!(
+            bank.submit(&paid.clone().map(|it| it.item))
+                .iter()
+                .all(|it| it["outcome"] == "settled")
+        );
+        let open = until(bank, "/v1/reviews", |it| it["reviews"][0].is_object());
+        let [review] = &open["reviews"].as_array().unwrap()[..] else { panic!("{open}") };
+        assert_eq!(
+            [&review["matter"], &review["payment"]["id"]],
+            [&json!("phone"), &json!(paid[1].id.to_string())],
+            "not the one before the rule"
+        );
+        until(bank, &format!("/v1/grants/{}", phone.author), |it| {
+            it["standing"]["limit_minor"] == 50_000
+        });
+        assert_eq!((close(bank, review, "confirm").0, balance(bank, &to)), (200, 140_100));
+        assert_eq!((close(bank, review, "clear").0, limit(bank, &phone)), (200, 3_000));
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_rule_is_tried_on_the_last_month() {
+    after(61, 51, |bank, people, mut phone| {
+        let (asha, (shop, to)) = (logged_in(&people, &phone), open(bank, "Ravi", 12, 100, 100));
+        let half = newest(&set(bank, &phone, None));
+        let pay = |key, minor: u64| {
+            asha.move_by(key, "/v1/payments", &json!({ "to": to, "amount_minor": minor })).1["id"]
+                .clone()
+        };
+        let (large, _, small) = (pay("a", 90_000), pay("b", 200_000), pay("c", 100));
+        let by_phone = phone.pay_under(half, &shop, 150_000);
+        let lines = bank.submit(&[by_phone.item]);
+        assert_eq!(lines[0]["outcome"], "settled", "{lines:?}");
+        let dispute = |account: &str, payment: &Value| {
+            bank.post(
+                &format!("/v1/accounts/{account}/dispute"),
+                &json!({ "note": "No goods", "payment": payment }),
+            )
+        };
+        let first = dispute(&to, &large).1;
+        assert_eq!((dispute(&to, &large).1, dispute(&SHOP.to_string(), &large).0), (first, 404));
+        assert_eq!(
+            [dispute(&to, &small).0, dispute(&to, &json!(by_phone.id.to_string())).0],
+            [200, 200]
+        );
+        let trial = bank.read("/v1/risk/trial?rule=amount");
+        assert_eq!(
+            trial["online"],
+            json!({ "payments": 17, "disputed": 2, "met": 2, "met_disputed": 1, "accounts": 1 })
+        );
+        assert_eq!(
+            trial["phones"],
+            json!({ "payments": 1, "disputed": 1, "met": 1, "met_disputed": 1, "accounts": 1 })
+        );
+        assert_eq!(bank.read("/v1/risk/trial?rule=amount&threshold=10")["online"]["met"], 1);
+        assert_eq!(bank.read("/v1/risk")["rules"][1]["action"], "off");
+        let cases = String::from_utf8(bank.download("/v1/risk/cases")).unwrap();
+        let facts: Vec<&str> = cases.lines().skip(1).map(|it| &it[11..]).collect();
+        assert_eq!(facts, ["0,0,0,2,0,0,0,0,0,0", "30,15,100,2,0,0,30,0,100,0"]);
+    })
+    .await;
+}

@@ -1,0 +1,343 @@
+//! What limits by the score save and cost: a town lives for half a year with limits set by hand, and again with scores.
+//!
+//! The bank is the real one, with its renewals and its loss rule, and every payment is signed. People and their phones are made up: see
+//! docs/simulator.md for what that proves.
+
+use super::random::{Dice, Purpose};
+use crate::town::process::check_interrupted;
+use crate::town::report::{Report, Table};
+use anyhow::{Context, Result};
+use hundi_journal::account::CustomerId;
+use hundi_journal::bank::{Bank, Profile};
+use hundi_journal::input::{Input, Keys, Operation, OperationKind};
+use hundi_journal::renewal::Standing;
+use hundi_ledger::id::{Hash, Serial};
+use hundi_ledger::record::grant::Grant;
+use hundi_people::{BANK, Payee, Person, amount, network, rupees};
+use hundi_risk::DAY;
+use hundi_risk::card::Card;
+use hundi_risk::cases::{self, Case};
+use hundi_risk::life::{By, Device, Life, Payment, YEAR};
+use hundi_risk::limit::Tiers;
+use hundi_risk::train::train;
+use serde::Serialize;
+use serde_json::json;
+use std::path::Path;
+use std::time::Instant;
+
+const START: u64 = 1_767_225_600;
+const HOUR: u64 = 3_600;
+/// Days that the town lives, and those after which every claim has ended.
+const DAYS: (u64, u64) = (180, 12);
+/// Shops to which a cheat promises all that its phone has.
+const SHOPS: usize = 4;
+/// Minor units of a major one.
+const UNIT: u64 = 100;
+
+/// How limits are set.
+#[derive(Clone, Copy, Debug)]
+pub enum Limits<'c> {
+    /// So many major units for everybody.
+    ByHand(u32),
+    /// By the usual tiers.
+    ByScore(&'c Card),
+}
+
+/// What came of one run. All but the first two count honest people only.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct Outcome {
+    /// People who have promised the same money several times.
+    pub cheats: u64,
+    /// What shops were promised by them and did not get, in major units.
+    pub lost: u64,
+    /// Hours with the bank.
+    pub hours: u64,
+    /// Those in which a phone could promise nothing.
+    pub without: u64,
+    /// Payments that somebody wanted to make.
+    pub wanted: u64,
+    /// Those that the phone could not promise.
+    pub refused: u64,
+}
+
+/// Learns a card in one town, and has another one live in five ways. The first town's cases go to a file, if one is named.
+///
+/// # Errors
+/// When the bank refuses something, nothing can be learned, or a person interrupts.
+pub fn compare(people: u32, seed: u64, file: Option<&Path>) -> Result<Report> {
+    let (start, usual) = (Instant::now(), Card::usual());
+    let (_, mut history) = live(people, seed, Limits::ByHand(1_500))?;
+    file.map_or(Ok(()), |file| std::fs::write(file, cases::write(&history)))?;
+    let (learned, _) = train(&mut history, &usual).context("give more --people")?;
+    let ways = [
+        ("5,000 by hand", Limits::ByHand(5_000)),
+        ("1,500 by hand", Limits::ByHand(1_500)),
+        ("500 by hand", Limits::ByHand(500)),
+        ("usual scorecard", Limits::ByScore(&usual)),
+        ("learned card", Limits::ByScore(&learned.card)),
+    ];
+    let mut table = Table::new(
+        "",
+        &["limits", "cheats", "shops lost", "% of hours without", "% of payments refused"],
+    );
+    let percent = |part: u64, all: u64| {
+        format!("{}.{}", part * 100 / all.max(1), part * 1_000 / all.max(1) % 10)
+    };
+    let mut runs = Vec::new();
+    for (name, limits) in ways {
+        let (it, _) = live(people, seed.wrapping_add(1), limits)?;
+        table = table.row(&[
+            &name,
+            &it.cheats,
+            &it.lost,
+            &percent(it.without, it.hours),
+            &percent(it.refused, it.wanted),
+        ]);
+        runs.push(json!({ "limits": name, "outcome": it }));
+    }
+    let mut judged = Table::new("", &["on the hold-out", "cases", "losses", "AUROC", "AUPRC"]);
+    for (name, it) in [("usual scorecard", &learned.before), ("learned card", &learned.figures)] {
+        judged =
+            judged.row(&[&name, &learned.held_out, &learned.held_out_losses, &it.auroc, &it.auprc]);
+    }
+    let (facts, elapsed_ms) =
+        (json!({ "runs": runs, "learned": learned }), u64::try_from(start.elapsed().as_millis())?);
+    Ok(Report { facts, tables: vec![table, judged], elapsed_ms, ..Report::default() })
+}
+
+/// Somebody of the town. What they want follows from their own dice, whatever limits they get.
+struct Citizen {
+    dice: Dice,
+    phone: Person,
+    life: Life,
+    /// Hours between two contacts with the bank, and between two payments, on average.
+    every_h: (u64, u64),
+    /// Their usual payment, in major units.
+    usual: u64,
+    /// When they cheat, if ever.
+    strikes: Option<u64>,
+    next_contact: u64,
+    /// What the phone knows of its limit, and what it has signed since.
+    grants: Vec<Grant>,
+    unsent: Vec<Vec<u8>>,
+}
+
+impl Citizen {
+    /// One in twelve cheats. Three of five cheats come to do so, with little to show and soon; the others are like anybody, and half
+    /// of them are disputed before. Of all others one in ten is.
+    fn new(mut dice: Dice, phone: Person) -> Self {
+        let since = START + dice.below(24 * DAYS.0) * HOUR;
+        let (is_cheat, is_quick) = (dice.below(12) == 0, dice.percent(60));
+        let is_quick = is_cheat && is_quick;
+        let tiers: &[u8] = if is_quick { &[0, 0, 0, 1, 1, 2] } else { &[0, 1, 1, 2, 2, 2, 3] };
+        let (tier, waits) = (
+            dice.pick(tiers).unwrap_or(0),
+            if is_quick { dice.between(3, 40) } else { dice.between(30, 150) },
+        );
+        let disputed = since + dice.below(if is_cheat { waits } else { DAYS.0 }) * DAY;
+        let disputes = dice
+            .percent(if is_cheat && !is_quick { 50 } else { 10 })
+            .then_some(disputed..disputed + YEAR);
+        let devices = vec![Device { since, ..Device::default() }];
+        let life = Life {
+            since,
+            unit: UNIT,
+            tier,
+            devices,
+            disputes: disputes.into_iter().collect(),
+            ..Life::default()
+        };
+        let every_h = (
+            dice.pick(&[12, 24, 24, 48]).unwrap_or(24),
+            dice.between(18, if is_quick { 240 } else { 96 }),
+        );
+        let (usual, strikes) =
+            (dice.pick(&[20, 40, 80, 160]).unwrap_or(40), is_cheat.then_some(since + waits * DAY));
+        Self {
+            dice,
+            phone,
+            life,
+            every_h,
+            usual,
+            strikes,
+            next_contact: since,
+            grants: Vec::new(),
+            unsent: Vec::new(),
+        }
+    }
+
+    /// Each half that shops accept, with what is left of it. A phone that has gone on under the newer one has ended the older.
+    fn halves(&self, now: u64) -> Vec<(Serial, u64)> {
+        let reached = self.phone.log.last().map_or(Serial::ENROLMENT, |it| it.serial);
+        let live =
+            self.grants.iter().filter(|it| it.serial >= reached && u64::from(it.expiry) >= now);
+        let live = live.filter(|it| self.unsent.len() < usize::from(it.unsettled_max));
+        live.map(|it| (it.serial, it.limit.minor() - self.phone.log.spent_total(it.serial).minor()))
+            .collect()
+    }
+
+    /// Promises a sum, in two parts if one half lacks it; nothing if both do.
+    fn pay(&mut self, shop: Payee, mut minor: u64, now: u64) -> Vec<(Hash, u64)> {
+        let halves = self.halves(now);
+        if halves.iter().map(|(_, left)| left).sum::<u64>() < minor {
+            return Vec::new();
+        }
+        let mut parts = Vec::new();
+        for (serial, left) in halves {
+            let part = left.min(minor);
+            if part > 0 {
+                let made = self.phone.pay_under(serial.0, shop, part);
+                self.unsent.push(made.item);
+                parts.push((made.id, part));
+            }
+            minor -= part;
+        }
+        parts
+    }
+}
+
+/// The bank.
+struct Counter {
+    bank: Bank,
+    keys: Keys,
+    dice: Dice,
+    now: u64,
+}
+
+impl Counter {
+    fn handle(&mut self, input: Input) -> Result<()> {
+        Ok(self.bank.handle(self.now, self.dice.bytes(), input, &self.keys).map(drop)?)
+    }
+
+    /// Nobody lacks money.
+    fn enrol(&mut self, phone: &Person) -> Result<()> {
+        let (key, sealing, currency) = (phone.author.key, phone.sealing.public(), rupees());
+        let customer = CustomerId(std::array::from_fn(|at| key.0[at]));
+        let fund = Operation {
+            kind: OperationKind::Fund(customer),
+            currency,
+            amount: amount(1_000_000 * UNIT),
+            reference: customer.0,
+        };
+        self.handle(Input::OpenCustomer { customer })?;
+        self.handle(Input::Enrol { customer, key, sealing, currency, display_name: None })?;
+        self.handle(Input::Operate(fund))
+    }
+
+    /// A phone hands in what it has signed, goes on to its newer half if the older is begun or old, and gets what is due.
+    fn meet(&mut self, who: &mut Citizen, limits: Limits) -> Result<()> {
+        if let [.., older, newer] = &who.grants[..] {
+            let is_begun = !who.phone.log.spent_total(older.serial).is_zero();
+            let has_gone_on = who.phone.log.last().is_some_and(|it| it.serial == newer.serial);
+            if !has_gone_on
+                && u64::from(newer.expiry) >= self.now
+                && (is_begun || u64::from(older.expiry) < self.now + 2 * DAY)
+            {
+                who.unsent.push(who.phone.ask(newer.serial.0, 0).item);
+            }
+        }
+        self.handle(Input::Submit { items: std::mem::take(&mut who.unsent) })?;
+        let limit = match limits {
+            Limits::ByHand(limit) => limit,
+            Limits::ByScore(card) => Tiers::default().limit(card, &who.life.at(self.now).facts()),
+        };
+        let (author, standing) = (
+            who.phone.author.key,
+            Standing { limit: amount(u64::from(limit) * UNIT), asks: true, ..Standing::default() },
+        );
+        self.handle(Input::Renew { author, standing, is_here: true, name: None })?;
+        let grants = self.bank.authors().get(&author).context("it was enrolled")?.grants.values();
+        who.grants = grants
+            .map(|it| &it.grant)
+            .filter(|it| it.is_half() && u64::from(it.expiry) >= self.now)
+            .cloned()
+            .collect();
+        Ok(())
+    }
+}
+
+/// Has a town live. Returns its cases, too.
+///
+/// # Errors
+/// When the bank refuses something, or a person interrupts.
+pub fn live(people: u32, seed: u64, limits: Limits) -> Result<(Outcome, Vec<Case>)> {
+    let secrets = hundi_people::Bank::new(BANK, [1, 2, 3, 4]);
+    let network = network("town", u32::try_from(START)?, 3_600, &[secrets]);
+    let phone = |number| {
+        Person::of_seed(
+            network.id(),
+            secrets.sealing().public(),
+            Dice::new(seed, Purpose::Key(number)).bytes(),
+        )
+    };
+    let bank =
+        Bank::new(network.clone(), BANK, Profile::default()).context("the network has its bank")?;
+    let mut bank = Counter {
+        bank,
+        keys: secrets.keys(),
+        dice: Dice::new(seed, Purpose::Entropy(0)),
+        now: START,
+    };
+    secrets.founding(&network.id()).into_iter().try_for_each(|input| bank.handle(input))?;
+    let shops: Vec<Person> = (people..).take(SHOPS).map(phone).collect();
+    shops.iter().try_for_each(|shop| bank.enrol(shop))?;
+    let shops: Vec<Payee> = shops.iter().map(Payee::from).collect();
+    let mut town: Vec<Citizen> = (0..people)
+        .map(|it| Citizen::new(Dice::new(seed, Purpose::Movement(it)), phone(it)))
+        .collect();
+    let (mut outcome, mut promised, end) = (Outcome::default(), Vec::new(), START + DAYS.0 * DAY);
+    for now in (START..end + DAYS.1 * DAY).step_by(HOUR as usize) {
+        check_interrupted()?;
+        bank.now = now;
+        bank.handle(Input::Tick)?;
+        for who in town.iter_mut().filter(|it| {
+            (it.life.since..end).contains(&now) && it.strikes.is_none_or(|at| now <= at)
+        }) {
+            if now == who.life.since {
+                bank.enrol(&who.phone)?;
+            }
+            // A cheat fills its phone first.
+            if now == who.next_contact || who.strikes == Some(now) {
+                bank.meet(who, limits)?;
+                who.next_contact +=
+                    who.dice.between(who.every_h.0 / 2, who.every_h.0 * 3 / 2) * HOUR;
+            }
+            let in_hand: u64 = who.halves(now).iter().map(|(_, left)| left).sum();
+            if who.strikes == Some(now) {
+                let copy = who.phone.log.clone();
+                for shop in &shops {
+                    who.phone.log = copy.clone();
+                    promised.extend(who.pay(*shop, in_hand, now));
+                    bank.handle(Input::Submit { items: std::mem::take(&mut who.unsent) })?;
+                }
+                let fate = (in_hand > 0).then_some(now);
+                who.life.devices[0] =
+                    Device { stopped: fate, contradicted: fate, since: who.life.since };
+                outcome.cheats += u64::from(in_hand > 0);
+                continue;
+            }
+            let wants = (who.dice.below(who.every_h.1) == 0).then(|| {
+                who.usual * UNIT * who.dice.pick(&[1, 1, 1, 1, 1, 2, 2, 4, 10]).unwrap_or(1)
+            });
+            let paid =
+                wants.and_then(|minor| Some((who.pay(shops[0], minor, now).first()?.0, minor)));
+            who.life.payments.extend(paid.map(|(id, minor)| Payment {
+                at: now,
+                minor,
+                to: [0; 16],
+                has_arrived: true,
+                by: By::Phone(id.0),
+            }));
+            if who.strikes.is_none() {
+                outcome.hours += 1;
+                outcome.without += u64::from(in_hand < UNIT);
+                outcome.wanted += u64::from(wants.is_some());
+                outcome.refused += u64::from(wants.is_some() && paid.is_none());
+            }
+        }
+    }
+    let lost =
+        |(id, minor): &(Hash, u64)| minor - bank.bank.entry(id).map_or(0, |it| it.paid.minor());
+    outcome.lost = promised.iter().map(lost).sum::<u64>() / UNIT;
+    Ok((outcome, town.iter().flat_map(|it| it.life.cases(end)).collect()))
+}

@@ -1,0 +1,88 @@
+//! A limit by the score and a held payment, as a customer and a reviewer see them.
+
+use super::{SCREEN, clerk, follow};
+use crate::phones::keep;
+use hundi_testnet::browser::Driver;
+use hundi_testnet::counter::{Counter, PHONE};
+use serde_json::{Value, json};
+
+#[test]
+fn phone_and_desk_say_the_same_of_a_limit_and_a_reviewer_releases_what_waits() {
+    let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let post = |path: &str, body: Value| -> Value { bank.client().post(path, &body).unwrap() };
+    let shop =
+        post("/v1/accounts", json!({ "name": "Ravi's Tea", "currency": "INR" }))["account"].clone();
+    let (shop, asha) = (shop.as_str().unwrap(), driver.open(PHONE, false).unwrap());
+    let invited =
+        post("/v1/invitations", json!({ "name": "Asha", "by_score": true, "fund_minor": 500_000 }));
+    asha.go(invited["url"].as_str().unwrap()).unwrap();
+    bank.confirm(&asha, |_| ()).unwrap();
+    asha.press("₹500 until").unwrap();
+    let first = "Your limit is ₹500: new with us, no payments in 30 days, no disputes. In 7 days it becomes ₹1,500.";
+    asha.sees(first).unwrap();
+    keep(&asha, "why-limit");
+
+    let meera = clerk(bank.client(), &driver, ("meera", "reviewer"), SCREEN, false);
+    let act = |button: &str| {
+        meera.write("#field-why", "As agreed").unwrap();
+        meera.press(button).unwrap();
+        meera.sees("The deed").unwrap();
+    };
+    meera.write("input[type=search]", "ash").unwrap();
+    meera.press("Asha").unwrap();
+    follow(&meera, "Risk");
+    meera.sees(first).unwrap();
+    follow(&meera, "Note a dispute");
+    meera.write("#field-note", "The rice was not paid").unwrap();
+    act("Note it");
+    follow(&meera, "Asha");
+    follow(&meera, "Risk");
+    let then = "Your limit is ₹100: new with us, no payments in 30 days, 1 dispute. If the bank finds nothing wrong, it becomes ₹500.";
+    meera.sees(then).unwrap();
+    keep(&meera, "desk-risk");
+    asha.press("Back").unwrap();
+    asha.press("until").unwrap();
+    asha.sees(then).unwrap();
+
+    follow(&meera, "Rules");
+    meera.sees("More than 20 km from the shop").unwrap();
+    keep(&meera, "desk-rules");
+    follow(&meera, "Try or change");
+    meera.press("Try it on the last 30 days").unwrap();
+    meera.sees("Of those disputed").unwrap();
+    meera.run("document.querySelector('input[type=radio]').click()").unwrap();
+    keep(&meera, "desk-rule");
+    act("Set it");
+    post("/v1/risk/rule", json!({ "rule": "distance", "action": "hold" }));
+    post(&format!("/v1/accounts/{shop}/place"), json!({ "place": "13.0, 77.5" }));
+
+    asha.answers("geolocation", true).unwrap();
+    asha.command(
+        "Emulation.setGeolocationOverride",
+        &json!({ "latitude": 14.0, "longitude": 77.5, "accuracy": 30 }),
+    )
+    .unwrap();
+    asha.press("Your account").unwrap();
+    asha.press("Open it at your bank").unwrap();
+    asha.sees("You can pay online").unwrap();
+    asha.run("location.hash = '#/pay'").unwrap();
+    asha.write("#who", shop).unwrap();
+    asha.write("#sum", "70").unwrap();
+    asha.press("Continue").unwrap();
+    asha.sees("compares where you are").unwrap();
+    asha.press("Pay ₹70").unwrap();
+    asha.sees("Your bank looks at such a payment first").unwrap();
+    keep(&asha, "needs-review");
+    asha.press("Let it wait").unwrap();
+    asha.sees("Your bank is looking at it").unwrap();
+    keep(&asha, "waits-for-review");
+
+    follow(&meera, "Reviews");
+    meera.sees("112 km from the shop").unwrap();
+    keep(&meera, "desk-reviews");
+    follow(&meera, "Release");
+    meera.sees("Held payment: ₹70.00").unwrap();
+    act("Pay it");
+    let paid: Value = bank.client().get(&format!("/v1/accounts/{shop}")).unwrap();
+    assert_eq!(paid["balance_minor"], 7_000);
+}
