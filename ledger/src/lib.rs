@@ -28,3 +28,4 @@ pub mod sign;
 pub mod sync;
 pub mod trust;
 pub mod verdict;
+pub mod voucher;

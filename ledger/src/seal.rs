@@ -124,6 +124,17 @@ impl Shared {
         let any = bytes.iter().fold(0, |any, byte| any | byte);
         if any == 0 { Err(SealError::ZeroSecret) } else { Ok(Self(bytes)) }
     }
+
+    /// A secret for something else than sealing. `context` names that purpose, and no other.
+    pub fn derive(&self, context: &'static str, what: &[u8]) -> Zeroizing<[u8; 32]> {
+        Zeroizing::new(
+            *blake3::Hasher::new_derive_key(context)
+                .update(&self.0)
+                .update(what)
+                .finalize()
+                .as_bytes(),
+        )
+    }
 }
 
 /// The key under which one body is sealed.

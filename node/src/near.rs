@@ -1,6 +1,7 @@
 //! The pages of phones: they come to a gateway, and to a village's box, by a WebSocket.
 
 mod board;
+mod vouchers;
 
 use crate::daemon::Daemon;
 use crate::home::HomeError;
@@ -26,6 +27,7 @@ use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
+use vouchers::{Banks, Shelf};
 
 /// Pages that are connected at once: some more than the node serves, which says who goes for a newcomer.
 pub const SOCKETS_MAX: usize = 320;
@@ -103,7 +105,35 @@ async fn visit(socket: WebSocket, board: Arc<Mutex<Files>>) -> Option<()> {
     }
 }
 
-/// Answers pages as a box: those on the local network, or `anybody`. The parcels of their groups are kept in the folder `groups`.
+/// Answers a page's one question at the shelf for vouchers.
+async fn hand_over(socket: WebSocket, shelf: Arc<Mutex<Shelf>>, daemon: Daemon) -> Option<()> {
+    let mut frames = frames(socket);
+    let visit = serde_json::from_slice(&frames.next().await?).ok()?;
+    let banks = daemon.ask(|engine, _| Banks::of(engine.replica())).await.ok()?;
+    let codes = spawn_blocking(move || {
+        shelf.lock().unwrap_or_else(PoisonError::into_inner).visit(&banks, &visit)
+    });
+    frames.send(serde_json::to_vec(&codes.await.ok()?).ok()?).await.ok()
+}
+
+/// Lets a page in for a visit, if there is a place.
+fn admit<F: Future<Output = Option<()>> + Send + 'static>(
+    places: &Arc<Semaphore>,
+    upgrade: WebSocketUpgrade,
+    visit: impl FnOnce(WebSocket) -> F + Send + 'static,
+) -> Response {
+    let Ok(place) = Arc::clone(places).try_acquire_owned() else {
+        return StatusCode::SERVICE_UNAVAILABLE.into_response();
+    };
+    let upgrade = upgrade.max_message_size(MESSAGE_BYTES_MAX).max_frame_size(MESSAGE_BYTES_MAX);
+    upgrade.on_upgrade(move |socket| async move {
+        let _place = place;
+        let _ended = timeout(VISITS.1, visit(socket)).await;
+    })
+}
+
+/// Answers pages as a box: those on the local network, or `anybody`. The parcels of their groups are kept in the folder `groups`, and
+/// vouchers in one beside it.
 ///
 /// # Errors
 /// As [`serve::serve`].
@@ -113,23 +143,18 @@ pub async fn serve(
     groups: PathBuf,
     anybody: bool,
 ) -> std::io::Result<()> {
+    let shelf = Arc::new(Mutex::new(Shelf::new(groups.with_file_name("vouchers"))));
     let board = Arc::new(Mutex::new(spawn_blocking(|| Files::open(groups)).await?));
     let places = Arc::new(Semaphore::new(VISITS.0));
-    let at_board = async move |upgrade: WebSocketUpgrade| {
-        let Ok(place) = places.try_acquire_owned() else {
-            return StatusCode::SERVICE_UNAVAILABLE.into_response();
-        };
-        let upgrade = upgrade.max_message_size(MESSAGE_BYTES_MAX).max_frame_size(MESSAGE_BYTES_MAX);
-        upgrade.on_upgrade(move |socket| async move {
-            let _place = place;
-            let _ended = timeout(VISITS.1, visit(socket, board)).await;
-        })
-    };
+    let (same, node) = (Arc::clone(&places), daemon.clone());
+    let at_board = async move |upgrade| admit(&places, upgrade, |socket| visit(socket, board));
+    let at_shelf =
+        async move |upgrade| admit(&same, upgrade, |socket| hand_over(socket, shelf, node));
     let link = async |State(door): State<Door>, upgrade: WebSocketUpgrade| {
         door.carry(upgrade).unwrap_or_else(|| StatusCode::SERVICE_UNAVAILABLE.into_response())
     };
     let routes = Router::new().route("/", get(GREETING)).route("/v1/link", get(link));
-    let routes = routes.route("/v1/groups", get(at_board));
+    let routes = routes.route("/v1/groups", get(at_board)).route("/v1/vouchers", get(at_shelf));
     let admits = if anybody { |_| true } else { is_near };
     serve::serve_only(listener, routes.with_state(Door::new(daemon, 0)), admits).await
 }

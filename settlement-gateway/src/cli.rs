@@ -18,6 +18,7 @@ mod run;
 mod setup;
 mod staff;
 mod villages;
+mod vouchers;
 mod why;
 
 use anyhow::anyhow;
@@ -69,6 +70,9 @@ enum Command {
     /// Scores and the limits that follow them, rules for payments, and reviews.
     #[command(subcommand)]
     Risk(risk::RiskCommand),
+    /// Vouchers: money on paper, for people without a phone.
+    #[command(subcommand)]
+    Voucher(vouchers::VoucherCommand),
     /// Tell the phones of some accounts of their village's box, and let them pay for longer without the bank.
     Village(villages::VillageArgs),
     /// Invite somebody with a phone: prints a paper to hand over.
@@ -216,6 +220,7 @@ fn with_client(client: &Client, command: Command) -> Result<Report, Failure> {
         Command::Village(args) => villages::execute(client, &args),
         Command::Limit(args) => limits::execute(client, &args),
         Command::Risk(command) => risk::execute(client, command),
+        Command::Voucher(command) => vouchers::execute(client, command),
         Command::Invite(args) => invitations::invite(client, &args),
         Command::Invitations { withdraw, why } => {
             invitations::list(&why.says(client), withdraw.as_deref())

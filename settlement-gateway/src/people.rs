@@ -83,6 +83,7 @@ pub(crate) fn router(people: Arc<People>) -> Router {
         .route("/v1/account/payments", post(account::payments))
         .route("/v1/account/requests", post(account::requests))
         .route("/v1/account/limit", post(account::limit))
+        .route("/v1/account/vouchers", post(account::vouchers))
         .route("/v1/account/login", post(counter::logins::by_code))
         .route("/v1/account/lost", post(account::lost))
         .route("/v1/account/contacts", post(account::contacts))

@@ -37,6 +37,7 @@ pub(crate) mod staff;
 pub(crate) mod switches;
 pub(crate) mod tills;
 pub(crate) mod villages;
+pub(crate) mod vouchers;
 
 use crate::store::{AccountRow, StoreError};
 use hundi_api::people::Contact;

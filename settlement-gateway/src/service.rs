@@ -57,6 +57,7 @@ pub(crate) mod switches;
 mod tills;
 mod transfers;
 mod villages;
+pub(crate) mod vouchers;
 mod webhooks;
 
 use crate::bank::handle::BankHandle;
@@ -123,6 +124,7 @@ pub(crate) static COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
         tills::commands(),
         transfers::commands(),
         villages::commands(),
+        vouchers::commands(),
         webhooks::commands(Reviewer),
     ];
     subjects.into_iter().flatten().collect()

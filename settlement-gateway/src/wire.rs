@@ -32,6 +32,7 @@ pub mod staff;
 pub mod status;
 pub mod switches;
 pub mod villages;
+pub mod vouchers;
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;

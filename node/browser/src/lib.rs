@@ -13,3 +13,4 @@ mod member;
 pub mod phone;
 mod routes;
 mod shelf;
+mod vouchers;

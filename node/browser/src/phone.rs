@@ -5,6 +5,7 @@ use crate::log::{self, Contents, LogError};
 use crate::member::{Identity, Log, Member, Moment};
 use crate::routes::{Device, said};
 use crate::shelf::Store;
+use crate::vouchers;
 use borsh::{BorshDeserialize, BorshSerialize};
 use data_encoding::{BASE32_NOPAD, HEXLOWER_PERMISSIVE};
 use hundi_api::people::{Bank, Join, Phone as Shown, Question};
@@ -176,6 +177,17 @@ impl Phone {
         let member = self.member.as_mut();
         let member =
             member.ok_or_else(|| Refusal::conflict("this phone has joined no bank yet"))?;
+        if let Some((what, identity)) =
+            path.strip_prefix(vouchers::PATH).zip(self.identity.as_ref())
+        {
+            return vouchers::answer(
+                member,
+                &identity.keys().signing,
+                at.now(),
+                what,
+                body.unwrap_or_default(),
+            );
+        }
         let mut fresh = Vec::new();
         let log = Log { store: &mut self.store, fresh: &mut fresh };
         let origin = self.identity.as_ref().map_or("", |it| &it.origin);

@@ -9,7 +9,7 @@
 use crate::bank::Bank;
 use crate::books::account::{Account, CustomerId};
 use crate::books::transaction::Key;
-use crate::input::{Operation, OperationKind, part_of};
+use crate::input::{Operation, OperationKind, is_part, part_of};
 use crate::past::Past;
 use crate::statement::{Line, Statement};
 use alloc::vec::Vec;
@@ -23,6 +23,9 @@ pub const SHARES_MAX: usize = 64;
 const POT: &[u8; 6] = b"hold: ";
 const SHARE: &[u8; 5] = b"share";
 const SUM: &[u8; 7] = b"passed:";
+/// The same of those that pay for a sheet of vouchers, and of its vouchers.
+const SHEET: &[u8; 6] = b"sheet:";
+const VOUCHER: &[u8; 5] = b"vouch";
 
 /// The account on which one attempt's money lies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -64,6 +67,16 @@ impl Pot {
     /// The reference under which the sum is passed on: the same for all attempts.
     pub fn sum(&self) -> [u8; 16] {
         joined(&[SUM, &self.matter])
+    }
+
+    /// The reference under which a sheet of vouchers is paid in.
+    pub fn filling(&self) -> [u8; 16] {
+        joined(&[SHEET, &[self.attempt], &self.matter])
+    }
+
+    /// The reference under which one of those vouchers is paid out.
+    pub fn voucher(&self, place: u16) -> [u8; 16] {
+        joined(&[VOUCHER, &place.to_be_bytes(), &self.matter])
     }
 
     fn read(bytes: &[u8]) -> Option<Self> {
@@ -160,6 +173,11 @@ impl Held {
         self.line(reference).is_some()
     }
 
+    /// What has come in under a reference, or has gone out if it is less than nothing.
+    pub fn moved(&self, reference: [u8; 16]) -> i128 {
+        self.line(reference).map_or(0, |line| line.change)
+    }
+
     /// The transfer that passes on a sum which was paid in whole, under that reference and as no share.
     pub fn releasing(&self, terms: &Terms, reference: [u8; 16]) -> Option<Operation> {
         let paid = self.line(reference)?.change;
@@ -180,7 +198,8 @@ impl Held {
             Some(_) => return Standing::Over,
             None => {}
         }
-        let has_returned = self.lines.iter().any(|line| line.change < 0);
+        let has_returned =
+            self.lines.iter().any(|line| matches!(line.key, Key::Operation(it) if is_part(&it)));
         let Some(terms) = terms.filter(|it| !it.is_refused && !has_returned) else {
             return Standing::Over;
         };
@@ -212,7 +231,9 @@ impl Held {
 
     fn returning(&self, line: &Line) -> Option<Operation> {
         let Key::Operation(transfer) = line.key else { return None };
-        let amount = Amount::new(u64::try_from(line.change).ok()?).ok()?;
+        // Of a sheet only what was not redeemed is left.
+        let left = line.change.min(self.lines.iter().map(|it| it.change).sum());
+        let amount = Amount::new(u64::try_from(left).ok().filter(|it| *it > 0)?).ok()?;
         let (kind, reference) =
             (OperationKind::GiveBack { transfer, part: 0 }, part_of(&transfer, 0));
         let operation = Operation { kind, currency: line.currency, amount, reference };

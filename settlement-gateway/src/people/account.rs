@@ -10,11 +10,13 @@ use crate::service::customer::{devices, requests};
 use crate::service::grants::stop_lost;
 use crate::service::moved::{Known, moved};
 use crate::service::push::{self, Wish};
+use crate::service::vouchers::take;
 use crate::service::{accounts, parse, payments, risk, sales, switches};
 use crate::store::{AccountRow, StoreError};
 use crate::wire::payments::Payments;
 use crate::wire::risk::Told;
 use crate::wire::switches::Switch;
+use crate::wire::vouchers::Answers;
 use axum::Json;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
@@ -118,6 +120,17 @@ pub(super) async fn limit(
 ) -> Result<Json<Told>, Problem> {
     let (author, customer) = asks(&people, &question).await?;
     risk::tell(&people.app, author, customer, row(&people, customer).await?).await.map(Json)
+}
+
+/// A phone hands in claims on vouchers, which the question is about, and hears what became of them.
+pub(super) async fn vouchers(
+    State(people): Here,
+    Body(question): Body<Question>,
+) -> Result<Json<Answers>, Problem> {
+    let (author, customer) = asks(&people, &question).await?;
+    take::claims(&people.app, author, customer, question.about.as_deref().unwrap_or_default())
+        .await
+        .map(Json)
 }
 
 async fn row(people: &People, customer: CustomerId) -> Result<AccountRow, Problem> {

@@ -2,7 +2,7 @@
 
 use super::drawers::Drawer;
 use super::feed::Notice;
-use super::{Register, risk};
+use super::{Register, risk, rows};
 use crate::store::StoreError;
 use crate::wire::risk::Review;
 use hundi_journal::account::CustomerId;
@@ -39,6 +39,9 @@ pub(crate) struct Hold {
     /// Whether it is one payment that waits for a review: nobody is asked for its share, and the bank refuses as the pot.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_payment: bool,
+    /// The number of its sheet, if it is one of vouchers: nobody is asked for its share either.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) sheet: Option<u32>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,6 +60,11 @@ struct Asked {
 impl Hold {
     pub(crate) fn pot(&self) -> Pot {
         Pot::new(&self.reference, self.attempt)
+    }
+
+    /// Whether people pay shares into it.
+    pub(crate) fn is_shared(&self) -> bool {
+        !self.is_payment && self.sheet.is_none()
     }
 
     /// The shares of others than the payee.
@@ -105,15 +113,19 @@ pub(crate) fn open(
     register.change(&together).map(drop)
 }
 
-/// Keeps the terms of a payment that is about to wait, and its review, in the place of those of an attempt that has paid nothing.
+/// The statements that keep terms in the place of those of an attempt that has paid nothing.
+pub(super) fn replacing(hold: &Hold) -> Result<Vec<rows::Asked>, StoreError> {
+    let pot = hold.pot().account().0;
+    Ok(vec![HOLDS.forgetting(&pot), HOLDS.adding(&pot, Some(pot), hold)?])
+}
+
+/// Keeps the terms of a payment that is about to wait, and its review.
 pub(crate) fn open_for_review(
     register: &dyn Register,
     hold: &Hold,
     review: &Review,
 ) -> Result<(), StoreError> {
-    let pot = hold.pot().account().0;
-    let terms = vec![HOLDS.forgetting(&pot), HOLDS.adding(&pot, Some(pot), hold)?];
-    register.change(&[terms, risk::keeping(review)?].concat()).map(drop)
+    register.change(&[replacing(hold)?, risk::keeping(review)?].concat()).map(drop)
 }
 
 /// The shares that an account may still be asked for.
@@ -143,6 +155,9 @@ pub(crate) fn name(
     let name = |account| Ok(register.account(&CustomerId(account))?.map(|row| row.name));
     let Some(pot) = Pot::of(other) else { return name(other.0) };
     let Some(hold) = of(register, &pot)? else { return Ok(None) };
+    if let Some(sheet) = hold.sheet {
+        return Ok(Some(format!("Voucher {sheet}")));
+    }
     if hold.to != own.0 {
         return name(hold.to);
     }
@@ -155,7 +170,7 @@ pub(crate) fn name(
 /// The share that a transfer out of a pot has returned, if it has.
 pub(crate) fn returns(other: &CustomerId, reference: &[u8; 16]) -> Option<[u8; 16]> {
     let pot = Pot::of(other)?;
-    let mut shares = (0..SHARES_MAX).map(|number| pot.share(number));
+    let mut shares = (0..SHARES_MAX).map(|number| pot.share(number)).chain([pot.filling()]);
     shares.find(|share| part_of(share, 0) == *reference)
 }
 

@@ -2,7 +2,7 @@
 
 use super::Service;
 use crate::problem::Problem;
-use crate::register::risk;
+use crate::register::{risk, vouchers};
 use crate::store::AccountRow;
 use hundi_journal::account::CustomerId;
 use hundi_ledger::id::AuthorId;
@@ -14,6 +14,7 @@ enum Named {
     Account(CustomerId),
     Device(AuthorId),
     Review(CustomerId),
+    Sheet(u32),
 }
 
 fn named(path: &str, body: &Value) -> Option<Named> {
@@ -25,6 +26,9 @@ fn named(path: &str, body: &Value) -> Option<Named> {
     }
     if let Some(review) = part("/v1/reviews/") {
         return pasted::parse(review).ok().map(Named::Review);
+    }
+    if let Some(sheet) = part("/v1/vouchers/") {
+        return sheet.parse().ok().map(Named::Sheet);
     }
     let device = part("/v1/devices/").or_else(|| part("/v1/cases/")).or_else(|| field("author"));
     device.and_then(|it| pasted::parse(it).ok()).map(Named::Device)
@@ -41,12 +45,15 @@ pub(super) async fn accounts<'r>(
             let review =
                 app.registered(move |register| risk::review(register, &id.to_string())).await?;
             *named = review.and_then(|it| it.account.parse().ok()).map(Named::Account);
+        } else if let Some(Named::Sheet(number)) = *named {
+            let sheet = app.registered(move |register| vouchers::sheet(register, number)).await?;
+            *named = sheet.map(|it| Named::Account(CustomerId(it.account)));
         }
     }
     let customers = app.bank.ask(move |bank| {
         let customer = |named| match named {
             Named::Account(customer) => Some(customer),
-            Named::Review(_) => None,
+            Named::Review(_) | Named::Sheet(_) => None,
             Named::Device(author) => {
                 let author = Some(author).filter(|author| author.bank == bank.number())?;
                 Some(bank.authors().get(&author.key)?.customer)

@@ -9,7 +9,7 @@ pub(crate) mod guardians;
 pub(crate) mod key;
 pub(crate) mod memory;
 mod payees;
-mod payments;
+pub(super) mod payments;
 mod refunds;
 pub(crate) mod requests;
 mod rules;
@@ -45,6 +45,7 @@ pub(crate) static COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
         requests::commands(),
         rules::commands(),
         shares::commands(),
+        super::vouchers::own::commands(),
         feed::commands(),
         keys::commands(Who::Owner),
         webhooks::commands(Who::Program),
@@ -151,6 +152,14 @@ impl Customer {
     /// Whether an account is one of the customer's.
     pub(super) fn has(&self, account: &CustomerId) -> bool {
         self.accounts.iter().any(|(own, _)| own == account)
+    }
+
+    /// The first one in a currency.
+    pub(super) fn account_in(&self, currency: &str) -> Option<CustomerId> {
+        self.accounts
+            .iter()
+            .find(|(_, row)| row.currency.code() == currency)
+            .map(|(account, _)| *account)
     }
 
     /// Whoever has a device was checked when it joined.

@@ -35,14 +35,14 @@ pub(crate) const RESTORED: &str = "books.restored";
 
 /// All types of events.
 #[rustfmt::skip]
-pub(super) const TYPES: [&str; 35] = [
+pub(super) const TYPES: [&str; 37] = [
     "payment.settled", "payment.rejected", "payment.contested", "payment.provisional", "payment.returned",
     "payment.held", "payment.released", "payment.declined", "payment.withdrawn", "payment.expired",
     "refund.settled", "refund.rejected", "refund.contested", "refund.provisional", "refund.returned",
     "request.created", "request.paid", "request.declined", "request.withdrawn", "share.held", "rule.applied",
     "cash.in", "cash.out", "cash.corrected", "account.opened", "device.added", "device.frozen",
     "limit.granted", "limit.released", "review.opened", "review.closed", "clearing.taken", "clearing.paid",
-    "books.posted", RESTORED,
+    "voucher.issued", "voucher.again", "books.posted", RESTORED,
 ];
 
 /// Whether a type is the one that somebody names, or one of that family.

@@ -87,7 +87,7 @@ impl Found {
     ) -> Result<Option<Told>, Problem> {
         let Some(hold) = &self.hold else { return Ok(None) };
         let to = CustomerId(hold.to);
-        let payee = app.registered(move |register| register.account(&to)).await?;
+        let payee = app.registered(move |register| holds::name(register, &to, &to)).await?;
         let share = |(number, it): (usize, &holds::Share)| {
             let moves = it.account != hold.to;
             let is_asked = moves && is_own(&CustomerId(it.account));
@@ -103,7 +103,7 @@ impl Found {
             reference: CustomerId(hold.reference).to_string(),
             attempt: hold.attempt,
             state: self.state(),
-            to_name: payee.map(|row| row.name).unwrap_or_default(),
+            to_name: payee.unwrap_or_default(),
             to_device: hold.to_device.clone(),
             currency: hold.currency.clone(),
             amount_minor: hold.shares.iter().map(|it| it.minor).sum(),

@@ -59,17 +59,22 @@ pub(super) async fn judge(
 /// The largest sum that a request names, in minor units.
 pub(super) fn sum(body: &Value) -> u64 {
     let sums = ["amount_minor", "corrected_minor", "limit_minor", "fund_minor", "guarantee_minor"];
-    sums.iter().filter_map(|name| body.get(name)?.as_u64()).max().unwrap_or(0)
+    sums.iter().filter_map(|name| body.get(name)?.as_u64()).max().unwrap_or(0).max(sheet(body))
 }
 
-/// What a request moves, in minor units: a limit that is set again moves nothing more, unless it is credit, or a voucher, which
+/// What all vouchers of a sheet are worth.
+fn sheet(body: &Value) -> u64 {
+    body["each_minor"].as_u64().unwrap_or(0).saturating_mul(body["count"].as_u64().unwrap_or(0))
+}
+
+/// What a request moves, in minor units: a limit that is set again moves nothing more, unless it is credit, or a bearer grant, which
 /// may be handed on. What the bank guarantees it may have to pay.
 fn moved(body: &Value) -> u64 {
     let sum = |name: &str| body.get(name).and_then(Value::as_u64).unwrap_or(0);
     let is = |name: &str| body.get(name).and_then(Value::as_bool) == Some(true);
     let given = if is("credit") || is("bearer") { sum("limit_minor") } else { 0 };
     let granted = given.saturating_add(sum("guarantee_minor"));
-    sum("amount_minor").max(sum("fund_minor")).max(granted)
+    sum("amount_minor").max(sum("fund_minor")).max(granted).max(sheet(body))
 }
 
 /// Operations between this bank and others, or its own money: whatever account they name they do not use.

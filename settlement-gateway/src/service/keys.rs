@@ -48,9 +48,11 @@ pub(crate) fn customer_needs((is_change, path): Route) -> Needs {
         (_, "webhooks", _) => Some(&[Manage, Read]),
         (false, "keys" | "passkeys", _) => None,
         (false, ..) => Some(&[Read]),
-        (true, _, "/v1/requests" | "/v1/requests/{id}/withdraw") => Some(&[TakePayments]),
+        (true, _, "/v1/requests" | "/v1/requests/{id}/withdraw" | "/v1/vouchers/take") => {
+            Some(&[TakePayments])
+        }
         (true, _, "/v1/payments/{id}/refunds") => Some(&[Refund]),
-        (true, "payments" | "requests" | "holds", _) => Some(&[PayOut]),
+        (true, "payments" | "requests" | "holds" | "vouchers", _) => Some(&[PayOut]),
         (true, ..) => None,
     }
 }

@@ -131,6 +131,7 @@ impl Paid {
             hold: None,
             held_until: None,
             review: None,
+            voucher: None,
         };
         let (reference, payer, own, other) = match self.with {
             With::Customer { reference, payer, own, other } => (reference, payer, own, other),
@@ -140,7 +141,7 @@ impl Paid {
             }
         };
         let is_refund = is_part(&reference);
-        let (mut hold, mut held_until, mut review) = (None, None, None);
+        let (mut hold, mut held_until, mut review, mut voucher) = (None, None, None, None);
         if let Some(pot) = Pot::of(&other) {
             let found = find(app, pot).await?;
             let is_held =
@@ -148,10 +149,11 @@ impl Paid {
             hold = found
                 .hold
                 .as_ref()
-                .filter(|it| !it.is_payment)
+                .filter(|it| it.is_shared())
                 .map(|it| CustomerId(it.reference).to_string());
             review = found.hold.as_ref().filter(|it| it.is_payment).map(|_| waited(&found));
-            held_until = found.hold.filter(|_| is_held).map(|it| it.until);
+            voucher = found.hold.as_ref().and_then(|it| it.sheet);
+            held_until = found.hold.filter(|_| is_held && voucher.is_none()).map(|it| it.until);
         }
         let read = move |register: &dyn Register| {
             let returns = is_refund.then(|| if_migrated(counter::returns(register, &reference)));
@@ -168,6 +170,7 @@ impl Paid {
                 hold,
                 held_until,
                 review,
+                voucher,
                 ..paid
             })
         };

@@ -228,5 +228,6 @@ fn render(payment: &Payment, owners: &BTreeMap<AuthorId, (CustomerId, String)>) 
         hold: None,
         held_until: None,
         review: None,
+        voucher: None,
     }
 }

@@ -5,7 +5,7 @@ pub(crate) mod follow;
 pub(super) mod held;
 mod history;
 mod models;
-mod reviews;
+pub(super) mod reviews;
 mod rules;
 pub(super) mod screen;
 pub(crate) mod watch;

@@ -59,4 +59,7 @@ pub struct Payment {
     /// Of a payment that the bank has held for a review, and of its return: what has become of it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub review: Option<hundi_api::counter::Waited>,
+    /// The number of the sheet, if it has paid for vouchers, is one that was redeemed, or is what has returned of them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub voucher: Option<u32>,
 }

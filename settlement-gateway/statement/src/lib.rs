@@ -1,5 +1,5 @@
 //! A statement of bank accounts as a file: a PDF for people, a workbook and CSV for spreadsheets, camt.053 and JSON for
-//! programs.
+//! programs. And a sheet of [`vouchers`] to print.
 //!
 //! Whoever calls has read the books. This crate writes down what it is given: it opens no socket, reads no clock, and of
 //! the machine it uses the fonts only. The same statement gives the same bytes.
@@ -17,6 +17,8 @@ mod xlsx;
 
 use date::{Day as Date, Moment};
 use money::Money;
+pub use pdf::vouchers;
+
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 pub use words::Language;

@@ -5,6 +5,7 @@ mod draw;
 mod fonts;
 mod layout;
 mod tags;
+pub mod vouchers;
 
 use crate::{Statement, WriteError};
 use fontdb::Database;

@@ -115,7 +115,7 @@ pub(in crate::service) async fn check(
         return Ok(());
     }
     is_on(app, me, paid.from, Way::Online).await?;
-    if Pot::of(&paid.to).is_some() {
+    if Pot::of_share(&paid.reference).is_some() {
         switches::check(app, paid.from, Way::Shares).await?;
     }
     tier(me, paid)?;

@@ -16,6 +16,7 @@ pub(crate) enum Kind {
     Payment,
     Refund,
     Request,
+    Voucher,
 }
 
 impl Kind {
@@ -33,6 +34,7 @@ impl Kind {
             Kind::Payment => "hundi 2026 online payment",
             Kind::Refund => "hundi 2026 online refund",
             Kind::Request => "hundi 2026 request for money",
+            Kind::Voucher => "hundi 2026 voucher",
         });
         // Whoever logs in by a device, and by phone number later, is the same one.
         let number = who.key.split_once(':').map_or(&*who.key, |(_, number)| number);

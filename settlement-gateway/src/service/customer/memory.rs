@@ -70,6 +70,8 @@ pub(crate) struct Counter {
     pub(super) customers: Recent<(), Arc<[CustomerId]>>,
     /// When attempts to pay were refused.
     pub(in crate::service) refused: Recent<[u8; 16], u64>,
+    /// Held by whoever makes a voucher.
+    pub(in crate::service) vouchers: tokio::sync::Mutex<()>,
     refusals: DefaultKeyedRateLimiter<String>,
     lookups: DefaultKeyedRateLimiter<String>,
     labels: DefaultKeyedRateLimiter<String>,
@@ -94,6 +96,7 @@ impl Counter {
             switches,
             policy: Recent::new(fresh),
             refused,
+            vouchers: tokio::sync::Mutex::default(),
             refusals,
             lookups,
             labels,

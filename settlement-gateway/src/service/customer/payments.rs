@@ -204,7 +204,7 @@ async fn pay_now(
 }
 
 /// Entries prove themselves, whoever brings them; how many there can be is bounded by the length of a request.
-pub(super) fn entries(texts: &[String]) -> Result<Vec<Vec<u8>>, Problem> {
+pub(in crate::service) fn entries(texts: &[String]) -> Result<Vec<Vec<u8>>, Problem> {
     let read = texts.iter().map(|text| HEXLOWER_PERMISSIVE.decode(text.as_bytes()));
     read.collect::<Result<_, _>>().map_err(|_| {
         let detail = "send the entries as the device has answered them, in hexadecimal digits";

@@ -35,7 +35,7 @@ async fn give_back(call: Call, body: GiveBack) -> Result<Payment, Problem> {
         return Err(Problem::conflict(detail).because("returned"));
     }
     if paid.is_shared {
-        let detail = "several people have paid this together: pay each of them";
+        let detail = "several people have paid this together, or a voucher has: pay them anew";
         return Err(Problem::conflict(detail).because("together"));
     }
     let not_payee = || Problem::forbidden("only whoever was paid gives back").because("not-payee");

@@ -58,7 +58,7 @@ async fn open(Call { app, by: me, .. }: Call, body: OpenHold) -> Result<Told, Pr
     });
     let mut next = unused.await?;
     if let Some(hold) = latest(&app, &body.reference).await? {
-        if hold.is_payment {
+        if !hold.is_shared() {
             return Err(Problem::conflict(
                 "this is the number of a payment: choose another reference",
             ));
@@ -126,6 +126,7 @@ async fn draft(
         shares,
         refused_by: None,
         is_payment: false,
+        sheet: None,
     })
 }
 
@@ -160,7 +161,7 @@ async fn show(Call { app, by: me, at: id, .. }: Call) -> Result<Told, Problem> {
 }
 
 async fn cancel(Call { app, by: me, at: id, .. }: Call) -> Result<Told, Problem> {
-    let hold = latest(&app, &id).await?.ok_or_else(missing)?;
+    let hold = latest(&app, &id).await?.filter(|it| it.sheet.is_none()).ok_or_else(missing)?;
     let mut parties = hold.shares.iter().map(|it| it.account).chain([hold.to, hold.by]);
     let by = parties.find(|it| me.has(&CustomerId(*it))).ok_or_else(|| {
         Problem::forbidden("only who pays, is paid or has asked can end this").because("no-party")
@@ -226,7 +227,7 @@ async fn own(
     (pot, number): (Pot, usize),
 ) -> Result<(Hold, Share), Problem> {
     let hold = app.registered(move |register| holds::of(register, &pot)).await?;
-    let found = hold.filter(|it| !it.is_payment).and_then(|hold| {
+    let found = hold.filter(Hold::is_shared).and_then(|hold| {
         let share = hold.moving().nth(number)?.clone();
         // Also with an account that was closed since: whoever got no answer asks again.
         is_own(me, &CustomerId(share.account).to_string()).then_some((hold, share))

@@ -170,6 +170,11 @@ fn operated(Operation { kind, reference, .. }: &Operation) -> Option<&'static st
         OperationKind::Fund(_) => "cash.in",
         OperationKind::Withdraw(_) => "cash.out",
         OperationKind::Transfer { .. } if Pot::of_share(reference).is_some() => "share.held",
+        OperationKind::Transfer { to, .. }
+            if Pot::of(to).is_some_and(|it| it.filling() == *reference) =>
+        {
+            "voucher.issued"
+        }
         OperationKind::Transfer { to, .. } if Pot::of(to).is_some() => "payment.held",
         OperationKind::Transfer { .. } => "payment.settled",
         _ => return None,

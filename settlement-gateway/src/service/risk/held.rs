@@ -52,6 +52,7 @@ pub(super) async fn open(
         shares: vec![Share { named: from.to_string(), account: from.0, minor: amount.minor() }],
         refused_by: None,
         is_payment: true,
+        sheet: None,
     };
     let payment = Reviewed {
         id: id.clone(),

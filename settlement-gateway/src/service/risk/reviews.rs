@@ -174,6 +174,25 @@ async fn mark(call: Call, body: Mark, matter: Matter) -> Result<Review, Problem>
     one(&app, &id).await
 }
 
+/// The bank itself has found fraud. It is noted once under its id.
+pub(in crate::service) async fn flag(
+    app: &Service,
+    id: [u8; 16],
+    account: CustomerId,
+    note: String,
+) -> Result<(), Problem> {
+    let new = Review {
+        note: Some(note),
+        ..Review::open(CustomerId(id).to_string(), Matter::Flag, account, now())
+    };
+    app.registered(move |register| {
+        risk::review(register, &new.id)?
+            .map_or_else(|| risk::keep(register, &new, None), |_| Ok(()))
+    })
+    .await?;
+    refresh(app, account).await
+}
+
 /// A payment that an account has made or received, online or by a phone.
 async fn payment(app: &Service, account: CustomerId, id: &str) -> Result<Reviewed, Problem> {
     let found = match pasted::parse::<Hash>(id) {

@@ -30,6 +30,24 @@ pub(super) fn draw(
         .or_else(|_| draw_as(Configuration::default(), statement, pages, fonts))
 }
 
+/// Pages that are only printed.
+pub(super) fn plain(pages: &[Page], fonts: &Fonts) -> Result<Vec<u8>, WriteError> {
+    let mut document = Document::new();
+    for page in pages {
+        let mut sheet = document.start_page_with(a4()?);
+        let mut surface = sheet.surface();
+        page.iter().for_each(|mark| draw_mark(&mut surface, mark, fonts));
+        surface.finish();
+        sheet.finish();
+    }
+    document.finish().map_err(|why| failed(&why.to_string()))
+}
+
+fn a4() -> Result<PageSettings, WriteError> {
+    PageSettings::from_wh(points(PAGE.0), points(PAGE.1))
+        .ok_or_else(|| failed("the page has no size"))
+}
+
 fn failed(what: &str) -> WriteError {
     WriteError::Failed(what.to_owned())
 }
@@ -44,9 +62,7 @@ fn draw_as(
     let mut document = Document::new_with(settings);
     let (mut read, mut outline) = (Vec::new(), Outline::new());
     for (at, page) in pages.iter().enumerate() {
-        let size = PageSettings::from_wh(points(PAGE.0), points(PAGE.1));
-        let mut sheet =
-            document.start_page_with(size.ok_or_else(|| failed("the page has no size"))?);
+        let mut sheet = document.start_page_with(a4()?);
         let mut surface = sheet.surface();
         for mark in page {
             let said = match mark {
@@ -95,6 +111,7 @@ fn draw_mark(surface: &mut Surface, mark: &Mark, fonts: &Fonts) {
 fn fill(ink: Ink) -> Fill {
     let (red, green, blue) = match ink {
         Ink::Dark => (0x22, 0x1d, 0x17),
+        Ink::Black => (0, 0, 0),
         Ink::Soft => (0x6a, 0x61, 0x55),
         Ink::Seal => (0xa6, 0x32, 0x1f),
         Ink::Sure => (0x1d, 0x6b, 0x43),

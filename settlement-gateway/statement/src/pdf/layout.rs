@@ -35,11 +35,11 @@ pub(super) struct Style {
     pub(super) bold: bool,
 }
 
-const fn plain(size: Length) -> Style {
+pub(super) const fn plain(size: Length) -> Style {
     Style { size, bold: false }
 }
 
-const fn bold(size: Length) -> Style {
+pub(super) const fn bold(size: Length) -> Style {
     Style { size, bold: true }
 }
 
@@ -47,6 +47,8 @@ const fn bold(size: Length) -> Style {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Ink {
     Dark,
+    /// What a camera reads.
+    Black,
     Soft,
     Seal,
     /// What came in.
@@ -451,7 +453,7 @@ impl Table<'_> {
 }
 
 /// The text, ended with `…` where it is wider.
-fn fit(text: &str, width: Length, style: Style, measure: Measure) -> String {
+pub(super) fn fit(text: &str, width: Length, style: Style, measure: Measure) -> String {
     wrap(text, width, 1, style, measure).pop().unwrap_or_default()
 }
 

@@ -1,0 +1,81 @@
+//! What a phone's key and its bank's certificates do for vouchers ([`hundi_ledger::voucher`]). The page keeps them, and hands them in.
+
+use crate::member::Member;
+use hundi_ledger::money::Currency;
+use hundi_ledger::sign::SecretKey;
+use hundi_ledger::voucher::{Claim, Code, Shop, Unfit};
+use hundi_service::Refusal;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+/// How the paths begin.
+pub(crate) const PATH: &str = "/v1/vouchers/";
+
+/// What the page says.
+#[derive(Deserialize)]
+struct Asked {
+    text: String,
+    /// This phone's currency, to `take` one.
+    currency: Option<String>,
+    /// The shop, to `sign` one over.
+    payee: Option<String>,
+}
+
+fn refused(why: Unfit) -> Refusal {
+    Refusal::conflict(why).because(Some(match why {
+        Unfit::Unread => "voucher-unread",
+        Unfit::OtherBank => "voucher-other-bank",
+        Unfit::Forged => "voucher-forged",
+        Unfit::NewKey => "voucher-new-key",
+        Unfit::Currency => "voucher-currency",
+        Unfit::OtherShop => "voucher-other-shop",
+        Unfit::Over => "voucher-over",
+        Unfit::OverByClock => "voucher-over-by-clock",
+        Unfit::Clock => "voucher-clock",
+    }))
+}
+
+/// Makes a claim of a code that this phone is shown (`take`) or of its own bound voucher (`sign`), or verifies a claim or an answer
+/// that it is to carry (`read`). Says what that is about.
+pub(crate) fn answer(
+    member: &Member,
+    key: &SecretKey,
+    now: u32,
+    what: &str,
+    body: Value,
+) -> Result<Value, Refusal> {
+    let Asked { text, currency, payee } = serde_json::from_value(body).map_err(Refusal::input)?;
+    let (replica, network, author) =
+        (member.engine().replica(), member.network.id(), member.author);
+    let code = match (what, Code::read(&network, &text).map_err(refused)?) {
+        ("take", code) => {
+            let currency = Currency::new(&currency.unwrap_or_default()).map_err(Refusal::input)?;
+            let shop = Shop { author, currency, now, bank_time: replica.bank_time(author.bank) };
+            Code::Claim(code.take(replica.trust(), &shop).map_err(refused)?)
+        }
+        ("sign", Code::Bound(voucher)) if voucher.key == author.key => {
+            let payee: hundi_ledger::id::AuthorId =
+                payee.unwrap_or_default().parse().map_err(Refusal::input)?;
+            if payee.bank != voucher.bank {
+                return Err(refused(Unfit::OtherBank));
+            }
+            Code::Claim(Claim::sign(&network, voucher, payee, key))
+        }
+        ("read", code) => {
+            code.verify(replica.trust(), author.bank).map(|()| code).map_err(refused)?
+        }
+        _ => return Err(Refusal::conflict("this voucher is not bound to this phone")),
+    };
+    let (number, until, payee, outcome) = code.about().ok_or_else(|| refused(Unfit::Unread))?;
+    let voucher = if let Code::Claim(claim) = &code { Some(&claim.voucher) } else { None };
+    Ok(json!({
+        "code": code.text(),
+        "number": number.to_string(),
+        "until": until,
+        "payee": payee.to_string(),
+        "is_own": payee == author,
+        "outcome": outcome.map(|it| it.word()),
+        "amount_minor": voucher.map(|it| it.amount.minor()),
+        "is_bound": voucher.is_some_and(|it| it.is_bound),
+    }))
+}

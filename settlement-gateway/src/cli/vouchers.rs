@@ -1,0 +1,216 @@
+//! `voucher`: sheets of vouchers, from issuing them to who has redeemed each.
+
+use super::why::Why;
+use super::{accounts, or_unclear};
+use anyhow::{Context, anyhow};
+use clap::Subcommand;
+use data_encoding::BASE64;
+use hundi_gateway::wire::staff::Me;
+use hundi_gateway::wire::vouchers::{
+    HandedIn, IssueSheet, PrintSheet, Sheet, Sheets, State, TakeVoucher, Taken,
+};
+use hundi_gateway::zone::Zone;
+use hundi_journal::account::CustomerId;
+use hundi_node::client::Client;
+use hundi_node::command_line::{Failure, Report, paragraph};
+use hundi_node::home::replace_private;
+use hundi_node::money::{parse_amount, parse_currency, plain_digit, show};
+use hundi_node::pasted;
+use serde_json::json;
+use std::fs::File;
+use std::path::{Path, PathBuf};
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum VoucherCommand {
+    /// Issue a sheet of vouchers from an account. Whoever has one has its money.
+    Issue {
+        /// The account that pays them, and gets back what nobody redeems.
+        #[arg(value_parser = pasted::parse::<CustomerId>)]
+        account: CustomerId,
+        /// How many.
+        #[arg(long, default_value_t = 1, value_name = "N")]
+        count: u16,
+        /// The sum of each, in major units.
+        #[arg(long, value_name = "SUM", allow_negative_numbers = true)]
+        each: String,
+        /// The last day on which the bank pays them, as in 2026-12-31 [default: in 30 days].
+        #[arg(long, value_name = "DAY")]
+        last_day: Option<String>,
+        #[command(flatten)]
+        paper: Paper,
+        #[command(flatten)]
+        why: Why,
+    },
+    /// Print a sheet that was not printed yet, or again within 15 minutes.
+    Print {
+        /// Its number.
+        #[arg(value_parser = parse_sheet)]
+        sheet: u32,
+        #[command(flatten)]
+        paper: Paper,
+    },
+    /// List the sheets that have money in them.
+    List {
+        /// All sheets of this account instead.
+        #[arg(value_parser = pasted::parse::<CustomerId>)]
+        account: Option<CustomerId>,
+    },
+    /// Who has handed in each voucher of a sheet.
+    Show {
+        /// Its number, or that of one of its vouchers.
+        #[arg(value_parser = parse_sheet)]
+        sheet: u32,
+    },
+    /// Stop a lost sheet: none of it is paid any more, and the rest returns.
+    Stop {
+        /// Its number, or that of one of its vouchers.
+        #[arg(value_parser = parse_sheet)]
+        sheet: u32,
+        #[command(flatten)]
+        why: Why,
+    },
+    /// Put a voucher on an account.
+    Take {
+        /// The account that gets it.
+        #[arg(value_parser = pasted::parse::<CustomerId>)]
+        account: CustomerId,
+        /// Its short code, or the text of its QR code.
+        #[arg(required = true)]
+        code: Vec<String>,
+    },
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Paper {
+    /// Write them to this new PDF file [default: list their codes].
+    #[arg(long, value_name = "FILE")]
+    print: Option<PathBuf>,
+    /// The language of that file.
+    #[arg(long, default_value = "en", value_parser = ["en", "hi"])]
+    language: String,
+}
+
+fn parse_sheet(text: &str) -> Result<u32, &'static str> {
+    let digits: String =
+        text.chars().map(plain_digit).filter(char::is_ascii_digit).take(8).collect();
+    digits.parse().ok().filter(|_| digits.len() == 8).ok_or("a sheet's number has eight digits")
+}
+
+pub(super) fn execute(client: &Client, command: VoucherCommand) -> Result<Report, Failure> {
+    let zone = Zone::named(&client.get::<Me>("/v1/me")?.time_zone).unwrap_or_default();
+    let one = |sheet: Sheet| Ok(Report::answered(render(&sheet, &zone)?, &sheet));
+    match command {
+        VoucherCommand::Issue { account, count, each, last_day, paper, why } => {
+            let account = account.to_string();
+            let each_minor = parse_amount(&each, accounts::currency_of(client, &account)?)
+                .map_err(Failure::usage)?
+                .minor();
+            let body = IssueSheet { account, count, each_minor, last_day, reference: None };
+            one(print(client, &paper, || {
+                let issued = why.says(client).post::<Sheet>("/v1/vouchers", &body);
+                issued
+                    .map(|it| it.sheet)
+                    .map_err(|error| or_unclear(error.into(), "look at `voucher list`"))
+            })?)
+        }
+        VoucherCommand::Print { sheet, paper } => one(print(client, &paper, || Ok(sheet))?),
+        VoucherCommand::List { account } => {
+            let query = account.map(|it| format!("?account={it}")).unwrap_or_default();
+            let answer: Sheets = client.get(&format!("/v1/vouchers{query}"))?;
+            let shown = answer
+                .sheets
+                .iter()
+                .map(|it| render(it, &zone))
+                .collect::<Result<Vec<_>, _>>()?
+                .join("\n");
+            Ok(Report::answered(if shown.is_empty() { "no sheets\n" } else { &shown }, &answer))
+        }
+        VoucherCommand::Show { sheet } => one(client.get(&format!("/v1/vouchers/{sheet}"))?),
+        VoucherCommand::Stop { sheet, why } => {
+            one(why.says(client).post(&format!("/v1/vouchers/{sheet}/stop"), &json!({}))?)
+        }
+        VoucherCommand::Take { account, code } => {
+            let taken: Taken = client.post(
+                "/v1/vouchers/take",
+                &TakeVoucher { code: code.join(" "), account: Some(account.to_string()) },
+            )?;
+            let sum =
+                show(taken.amount_minor, parse_currency(&taken.currency).map_err(Failure::lacks)?);
+            Ok(Report::answered(
+                format!("voucher {}: {sum} is on the account\n", taken.number),
+                &taken,
+            ))
+        }
+    }
+}
+
+/// No money moves for a file that cannot be written. Codes that are in a file are not shown.
+fn print(
+    client: &Client,
+    paper: &Paper,
+    sheet: impl FnOnce() -> Result<u32, Failure>,
+) -> Result<Sheet, Failure> {
+    let new = |file: &Path| {
+        File::create_new(file)
+            .with_context(|| format!("{}: name a new file for each sheet", file.display()))
+    };
+    paper.print.as_deref().map(new).transpose().map_err(Failure::usage)?;
+    let printed = sheet().and_then(|number| {
+        let write = || -> Result<Sheet, Failure> {
+            let body = PrintSheet { pdf: paper.print.as_ref().map(|_| paper.language.clone()) };
+            let sheet: Sheet =
+                client.patient().post(&format!("/v1/vouchers/{number}/print"), &body)?;
+            let Some((file, pdf)) = paper.print.as_ref().zip(sheet.pdf.as_ref()) else {
+                return Ok(sheet);
+            };
+            replace_private(file, &BASE64.decode(pdf.as_bytes()).map_err(Failure::lacks)?)
+                .map_err(Failure::lacks)?;
+            hundi_node::command_line::tell(format_args!(
+                "{}: print it, then delete it. It is worth as much as the papers.",
+                file.display()
+            ));
+            Ok(Sheet { vouchers: Vec::new(), pdf: None, ..sheet })
+        };
+        write().map_err(|it| Failure {
+            error: anyhow!(
+                "sheet {number} is not printed: {:#}. See `voucher print` and `voucher stop`",
+                it.error
+            ),
+            ..it
+        })
+    });
+    // It is empty, and was made a moment ago.
+    printed.inspect_err(|_| paper.print.iter().for_each(|file| drop(std::fs::remove_file(file))))
+}
+
+fn render(sheet: &Sheet, zone: &Zone) -> Result<String, Failure> {
+    let currency = parse_currency(&sheet.currency).map_err(Failure::lacks)?;
+    let (until, back) = (zone.moment(sheet.until - 1), show(sheet.returned_minor, currency));
+    let state = match sheet.state {
+        State::Open => format!("good until {until}"),
+        State::Redeemed => "nothing is left".to_owned(),
+        State::Ended => format!("ended {until}; {back} has returned"),
+        State::Stopped => format!("stopped; {back} has returned"),
+    };
+    let what =
+        format!("{} of {} from {}", sheet.count, show(sheet.each_minor, currency), sheet.name);
+    let mut shown = paragraph(&format!("sheet {}: ", sheet.sheet), &what)
+        + &format!("  {} redeemed, {state}\n", sheet.redeemed);
+    let by = |it: &HandedIn| format!("{}, {}", it.name, zone.moment(it.at));
+    for voucher in &sheet.vouchers {
+        let label = format!("  {:14}", voucher.number);
+        shown += &match (&voucher.short_code, &voucher.redeemed) {
+            (Some(short), _) => format!("{label}{short}\n"),
+            (None, redeemed) => {
+                paragraph(&label, &redeemed.as_ref().map_or("not redeemed".to_owned(), by))
+            }
+        };
+        shown.extend(
+            voucher
+                .again
+                .iter()
+                .map(|it| paragraph(&" ".repeat(16), &format!("again, and not paid: {}", by(it)))),
+        );
+    }
+    Ok(shown)
+}

@@ -1,0 +1,203 @@
+//! The codes of vouchers. Their secrets follow from one of the bank's keys, so they are kept nowhere.
+
+use crate::problem::Problem;
+use crate::register::vouchers::{Sheet, id};
+use crate::service::{Service, amount, blocking};
+use crate::wire::vouchers::Voucher as Told;
+use hundi_journal::input::Keys;
+use hundi_journal::refusal::HandleError;
+use hundi_ledger::id::{AuthorId, PublicKey};
+use hundi_ledger::record::{VERSION, sign};
+use hundi_ledger::seal::Shared;
+use hundi_ledger::voucher::{Answer, Code, Number, Outcome, Voucher, key_of};
+use hundi_node::money::{parse_currency, plain_digit};
+use std::sync::Arc;
+
+/// Crockford's: no two of them are mistaken for each other.
+const LETTERS: &[u8; 32] = b"0123456789ABCDEFGHJKMNPQRSTVWXYZ";
+
+/// Twelve letters to type or read out. The first half finds the voucher, so that wrong tries count against it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Short([u8; 12]);
+
+impl Short {
+    /// As people write it: in groups, in small letters, with O for 0 and I or L for 1.
+    pub(super) fn read(text: &str) -> Option<Self> {
+        let letter = |it: char| match plain_digit(it).to_ascii_uppercase() {
+            'O' => Some(b'0'),
+            'I' | 'L' => Some(b'1'),
+            it => u8::try_from(it).ok().filter(|it| LETTERS.contains(it)),
+        };
+        let letters: Option<Vec<u8>> =
+            text.chars().filter(|it| it.is_alphanumeric()).map(letter).collect();
+        letters?.try_into().ok().map(Self)
+    }
+
+    /// What its voucher is found by.
+    pub(super) fn half(&self) -> [u8; 16] {
+        let hash = blake3::derive_key("hundi 2026 short code", &self.0[..6]);
+        std::array::from_fn(|at| hash[at])
+    }
+
+    fn text(&self) -> String {
+        self.0.chunks(4).map(String::from_utf8_lossy).collect::<Vec<_>>().join("-")
+    }
+}
+
+/// Has the bank's keys do something, which may wait for an HSM.
+async fn with_keys<T: Send + 'static>(
+    app: &Service,
+    work: impl FnOnce(&Keys) -> Result<T, Problem> + Send + 'static,
+) -> Result<T, Problem> {
+    let keys = Arc::clone(&app.keys);
+    blocking(move || {
+        let done = work(&keys);
+        keys.failure()
+            .map_or(done, |_| Err(Problem::unavailable("the bank's keys do not answer: try again")))
+    })
+    .await?
+}
+
+fn source(keys: &Keys, sheet: &Sheet) -> Result<Shared, Problem> {
+    let gone = || {
+        Problem::conflict(
+            "the bank has put the key of this sheet away: only its QR codes work, in shops",
+        )
+    };
+    let key = keys.sealing.iter().find(|it| it.public().0 == sheet.key).ok_or_else(gone)?;
+    key.agree(&key.public()).map_err(Problem::defect)
+}
+
+fn secrets(source: &Shared, sheet: &Sheet, number: Number) -> ([u8; 16], Short) {
+    let drawn = source
+        .derive("hundi 2026 secrets of a voucher", &[&sheet.reference[..], &id(number)].concat());
+    (
+        std::array::from_fn(|at| drawn[at]),
+        Short(std::array::from_fn(|at| LETTERS[usize::from(drawn[16 + at] % 32)])),
+    )
+}
+
+/// What each voucher of a sheet is found by.
+pub(super) async fn halves(app: &Service, sheet: &Sheet) -> Result<Vec<[u8; 16]>, Problem> {
+    let sheet = sheet.clone();
+    with_keys(app, move |keys| {
+        let source = source(keys, &sheet)?;
+        Ok(sheet.numbers().map(|number| secrets(&source, &sheet, number).1.half()).collect())
+    })
+    .await
+}
+
+/// Whether that is the short code of a voucher.
+pub(super) async fn is_right(
+    app: &Service,
+    sheet: &Sheet,
+    number: Number,
+    typed: Short,
+) -> Result<bool, Problem> {
+    let sheet = sheet.clone();
+    // Hashes are compared in constant time.
+    with_keys(app, move |keys| {
+        Ok(blake3::hash(&secrets(&source(keys, &sheet)?, &sheet, number).1.0)
+            == blake3::hash(&typed.0))
+    })
+    .await
+}
+
+/// A bank that has stopped signs nothing.
+async fn epoch(app: &Service) -> Result<u32, Problem> {
+    app.bank
+        .ask(|bank| bank.fault().is_none().then(|| bank.epoch()))
+        .await?
+        .ok_or_else(|| HandleError::Stopped.into())
+}
+
+fn seconds(at: u64) -> u32 {
+    at.try_into().unwrap_or(u32::MAX)
+}
+
+/// Signs the vouchers of a sheet that was paid for.
+pub(super) async fn of(app: &Service, sheet: &Sheet) -> Result<Vec<Told>, Problem> {
+    let (epoch, network, bank, sheet) = (epoch(app).await?, app.network, app.number, sheet.clone());
+    let (currency, amount) =
+        (parse_currency(&sheet.currency).map_err(Problem::defect)?, amount(sheet.each_minor)?);
+    with_keys(app, move |keys| {
+        let source = source(keys, &sheet)?;
+        let code = |number| {
+            let ((secret, short), is_bound) =
+                (secrets(&source, &sheet, number), sheet.bound_to.is_some());
+            let voucher = Voucher {
+                version: VERSION,
+                network: std::array::from_fn(|at| network.0[at]),
+                bank,
+                certificate: keys.issue_certificate,
+                epoch,
+                number,
+                currency,
+                amount,
+                made: seconds(sheet.made),
+                until: seconds(sheet.until),
+                is_bound,
+                key: sheet.bound_to.map_or_else(|| key_of(&secret).public(), PublicKey),
+            };
+            let signed =
+                sign(&network, voucher, &*keys.issue).map_err(Problem::defect)?.into_inner();
+            let code = if is_bound { Code::Bound(signed) } else { Code::Paper(signed, secret) };
+            Ok(Told {
+                number: number.to_string(),
+                code: Some(code.text()),
+                short_code: (!is_bound).then(|| short.text()),
+                ..Told::default()
+            })
+        };
+        sheet.numbers().map(code).collect()
+    })
+    .await
+}
+
+/// Signs what became of some claims: each with its voucher, that one's end, and the shop.
+pub(super) async fn answers(
+    app: &Service,
+    all: Vec<(Number, u64, AuthorId, Outcome)>,
+) -> Result<Vec<String>, Problem> {
+    let (epoch, network, bank) = (epoch(app).await?, app.network, app.number);
+    with_keys(app, move |keys| {
+        let answer = |(number, until, payee, outcome)| {
+            let answer = Answer {
+                version: VERSION,
+                bank,
+                certificate: keys.settle_certificate,
+                epoch,
+                number,
+                until: seconds(until),
+                payee,
+                outcome,
+            };
+            Ok(Code::Answer(
+                sign(&network, answer, &*keys.settle).map_err(Problem::defect)?.into_inner(),
+            )
+            .text())
+        };
+        all.into_iter().map(answer).collect()
+    })
+    .await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_short_code_is_read_as_people_write_it() {
+        for text in ["K7Q0-2XP1-9ABC", " k7qo 2xpl 9abc.", "K७QO2XPI9ABC"] {
+            assert_eq!(
+                Short::read(text).map(|it| it.text()).as_deref(),
+                Some("K7Q0-2XP1-9ABC"),
+                "{text}"
+            );
+        }
+        assert_eq!(
+            ["", "K7Q0-2XP1-9AB", "K7Q0-2XP1-9ABU", "48213377-7"].map(Short::read),
+            [None; 4]
+        );
+    }
+}

@@ -1,0 +1,352 @@
+//! Redeeming a voucher: by a shop's claim, whoever brings it; or at the bank, by its code or its short code.
+
+use super::codes::{self, Short};
+use super::look;
+use crate::clock::now;
+use crate::problem::Problem;
+use crate::register::feed::Notice;
+use crate::register::vouchers::{self, Again, FATES, Fate, SHORT, Sheet, id};
+use crate::service::command::Call;
+use crate::service::customer::{Me, open_account};
+use crate::service::deeds::micros;
+use crate::service::money::operate;
+use crate::service::risk::reviews::flag;
+use crate::service::{Service, accounts, amount, random, transfers};
+use crate::wire::vouchers::{Answers, HandedIn, TakeVoucher, Taken};
+use hundi_journal::account::CustomerId;
+use hundi_journal::hold::Standing;
+use hundi_journal::input::{Operation, OperationKind};
+use hundi_ledger::id::AuthorId;
+use hundi_ledger::trust::Trust;
+use hundi_ledger::voucher::{Claim, Code, KEPT_SECONDS, Number, Outcome, Unfit};
+use std::time::Duration;
+
+/// Claims of one request.
+const CLAIMS_MAX: usize = 100;
+/// Those who are noted as having come too late with one voucher.
+const AGAIN_MAX: usize = 8;
+/// Wrong short codes: for one voucher ever; and in an hour by one who asks, and by all customers or all of the staff together.
+const WRONG_MAX: (u32, u32, u32) = (5, 10, 200);
+
+/// Pays a voucher to whoever is first. The books decide that: they take its reference once. `mark` tells one handing in from another.
+async fn redeem(
+    app: &Service,
+    sheet: &Sheet,
+    place: u16,
+    to: CustomerId,
+    (mark, by): (String, HandedIn),
+) -> Result<Outcome, Problem> {
+    let (pot, number) = (sheet.pot(), Number { sheet: sheet.sheet, place });
+    let (reference, mut refused) = (pot.voucher(place), None);
+    let paid = loop {
+        let found = look(app, sheet).await?;
+        if let Some((paid, _)) = transfers::made(app, reference).await? {
+            break paid;
+        }
+        match found {
+            Some(found) if found.standing == Standing::Open => {
+                refused.take().map_or(Ok(()), Err)?
+            }
+            Some(found) if found.hold.as_ref().is_some_and(|it| it.refused_by.is_none()) => {
+                return Ok(Outcome::Late);
+            }
+            _ => return Ok(Outcome::Stopped),
+        }
+        let Some(row) =
+            open_account(app, to).await?.filter(|it| it.currency.code() == sheet.currency)
+        else {
+            return Ok(Outcome::NoAccount);
+        };
+        let kind = OperationKind::Transfer { from: pot.account(), to };
+        let operation = Operation {
+            kind,
+            currency: row.currency,
+            amount: amount(sheet.each_minor)?,
+            reference,
+        };
+        match operate(app, Vec::new(), operation.clone(), None, None).await? {
+            Ok(_) => break operation,
+            // Somebody else was first, or the rest has returned: the next round finds out.
+            Err(error) => refused = Some(Problem::from(error)),
+        }
+    };
+    let OperationKind::Transfer { to: paid, .. } = paid.kind else { return Ok(Outcome::Stopped) };
+    let own = mark.clone();
+    let noted = app.registered(move |register| {
+        FATES.update(register, (&id(number), Some(pot.account().0)), |fate| {
+            let mut fate = Fate { place, ..fate.clone() };
+            let is_noted = |it: &HandedIn| (&it.account, &it.device) == (&by.account, &by.device);
+            match &fate.first {
+                None if paid == to => fate.first = Some((mark.clone(), by.clone())),
+                Some((_, first)) if is_noted(first) => {}
+                _ if fate.again.len() < AGAIN_MAX && !fate.again.iter().any(is_noted) => {
+                    fate.again.push(by.clone())
+                }
+                _ => {}
+            }
+            fate
+        })
+    });
+    let Fate { first, again, .. } = noted.await?;
+    if !again.is_empty() {
+        tell_again(app, sheet, place, paid, first.as_ref().and_then(|(_, it)| it.device.clone()))
+            .await?;
+    }
+    Ok(match first.is_some_and(|(mark, _)| mark == own) {
+        true if again.is_empty() => Outcome::Paid,
+        true => Outcome::Again,
+        false if paid == to => Outcome::Had,
+        false => Outcome::Taken,
+    })
+}
+
+/// Has whoever was paid hear of a second handing in, once. The owner of a bound voucher has signed twice: that is a fraud flag.
+async fn tell_again(
+    app: &Service,
+    sheet: &Sheet,
+    place: u16,
+    paid: CustomerId,
+    device: Option<String>,
+) -> Result<(), Problem> {
+    let (number, owner) = (Number { sheet: sheet.sheet, place }, CustomerId(sheet.account));
+    let again = Again { sheet: sheet.sheet, place, until: sheet.until, device };
+    if app.registered(move |register| vouchers::again(register, &paid.0)).await?.contains(&again) {
+        return Ok(());
+    }
+    if sheet.bound_to.is_some() {
+        flag(
+            app,
+            sheet.pot().voucher(place),
+            owner,
+            format!("Its phone has signed voucher {number} over to two shops"),
+        )
+        .await?;
+    }
+    let (kind, accounts) = ("voucher.again".to_owned(), vec![paid.to_string(), owner.to_string()]);
+    let notice = Notice {
+        kind,
+        id: number.to_string(),
+        accounts,
+        made: micros(),
+        after: app.monitor.events(),
+    };
+    app.registered(move |register| vouchers::tell_again(register, paid.0, &again, &notice)).await?;
+    app.monitor.happened.notify_one();
+    Ok(())
+}
+
+async fn trust(app: &Service) -> Result<Trust, Problem> {
+    Ok(app.daemon.ask(|engine, _| engine.replica().trust().clone()).await?)
+}
+
+/// The sheet of a voucher that the bank has signed. Without one, its money has returned or the register has lost it.
+async fn sheet_of(
+    app: &Service,
+    Number { sheet, place }: Number,
+) -> Result<Option<Sheet>, Problem> {
+    Ok(app
+        .registered(move |register| vouchers::sheet(register, sheet))
+        .await?
+        .filter(|it| (1..=it.count).contains(&place)))
+}
+
+/// Answers the claims that a phone brings, its own or those of others; and tells it of its vouchers that came a second time. What
+/// is no claim on this bank gets no answer.
+pub(crate) async fn claims(
+    app: &Service,
+    phone: AuthorId,
+    account: CustomerId,
+    texts: &str,
+) -> Result<Answers, Problem> {
+    let (trust, bank, texts) = (trust(app).await?, app.number, texts.to_owned());
+    let read = crate::service::blocking(move || {
+        let codes = texts
+            .split_whitespace()
+            .take(CLAIMS_MAX)
+            .filter_map(|it| Code::read(&trust.network().id(), it).ok());
+        let claim = |code: Code| if let Code::Claim(claim) = code { Some(claim) } else { None };
+        codes.filter(|it| it.verify(&trust, bank).is_ok()).filter_map(claim).collect::<Vec<Claim>>()
+    });
+    let (mut answers, mut told) = (Vec::new(), vec![(account, Some(phone), None)]);
+    for claim in read.await? {
+        let (number, payee) = (claim.voucher.number, claim.payee);
+        let shop = app.bank.ask(move |bank| {
+            bank.authors()
+                .get(&payee.key)
+                .filter(|_| payee.bank == bank.number())
+                .map(|it| it.customer)
+        });
+        let outcome = match (sheet_of(app, number).await?, shop.await?) {
+            (None, _) => Outcome::Stopped,
+            (_, None) => Outcome::NoAccount,
+            (Some(sheet), Some(to)) => {
+                let (device, signed) =
+                    (payee.to_string(), sheet.bound_to.map(|_| Code::Claim(claim.clone()).text()));
+                let by = HandedIn {
+                    account: to.to_string(),
+                    name: String::new(),
+                    at: now(),
+                    device: Some(device.clone()),
+                    by: None,
+                    signed,
+                };
+                let outcome = redeem(app, &sheet, number.place, to, (device, by)).await?;
+                // The same courier may reach the shop that was first.
+                if let Some((Operation { kind: OperationKind::Transfer { to, .. }, .. }, _)) =
+                    transfers::made(app, sheet.pot().voucher(number.place)).await?
+                    && matches!(outcome, Outcome::Taken | Outcome::Had)
+                {
+                    told.push((to, None, Some(number)));
+                }
+                outcome
+            }
+        };
+        answers.push((number, claim.voucher.until.into(), payee, outcome));
+    }
+    for (account, phone, only) in told {
+        let mut all = app.registered(move |register| vouchers::again(register, &account.0)).await?;
+        all.retain(|it| now() < it.until + u64::from(KEPT_SECONDS));
+        for Again { sheet, place, until, device } in all.into_iter().take(CLAIMS_MAX) {
+            let (number, device) = (Number { sheet, place }, device.and_then(|it| it.parse().ok()));
+            answers.extend(
+                device
+                    .filter(|it| phone == Some(*it) || only == Some(number))
+                    .map(|it| (number, until, it, Outcome::Again)),
+            );
+        }
+    }
+    Ok(Answers { codes: codes::answers(app, answers).await? })
+}
+
+/// The voucher of a short code. Each try counts as wrong until it is known to be right, so many at once are no more.
+async fn guessed(app: &Service, typed: Short, who: [String; 2]) -> Result<(Sheet, u16), Problem> {
+    let (hour, mark) = (now() / 3_600, random()?);
+    let count = async |who: &String, change| {
+        let who = who.clone();
+        app.registered(move |register| vouchers::count(register, &who, hour, mark, change)).await
+    };
+    if count(&who[0], 1).await? > WRONG_MAX.1 || count(&who[1], 1).await? > WRONG_MAX.2 {
+        let detail =
+            "too many wrong short codes: try again in an hour, or have the QR code scanned";
+        return Err(Problem::too_many(
+            detail,
+            Duration::from_secs((hour + 1) * 3_600 - now().min((hour + 1) * 3_600)),
+        )
+        .because("many-codes"));
+    }
+    for short in app.registered(move |register| SHORT.about(register, &typed.half())).await? {
+        let number = Number { sheet: short.sheet, place: short.place };
+        let Some(sheet) = sheet_of(app, number).await? else { continue };
+        let against = async |change| {
+            app.registered(move |register| {
+                vouchers::count(register, &number.to_string(), 0, mark, change)
+            })
+            .await
+        };
+        if against(1).await? > WRONG_MAX.0 {
+            let detail = "this short code was typed wrongly too often, and is locked: have the QR code scanned";
+            return Err(Problem::conflict(detail).because("voucher-locked"));
+        }
+        if codes::is_right(app, &sheet, number, typed).await? {
+            against(-1).await?;
+            count(&who[0], -1).await?;
+            count(&who[1], -1).await?;
+            return Ok((sheet, number.place));
+        }
+    }
+    Err(Problem::not_found(
+        "no voucher of this bank has that short code: read it once more, letter by letter",
+    )
+    .because("no-voucher"))
+}
+
+/// The voucher that somebody shows at the bank. `who` are the asker, and all of that kind.
+async fn shown(app: &Service, text: &str, who: [String; 2]) -> Result<(Sheet, u16), Problem> {
+    if !Code::is_in(text) {
+        let none = || {
+            Problem::input("a short code has twelve letters and digits, as in K7Q0-2XP1-9ABC")
+                .because("no-voucher")
+        };
+        return guessed(app, Short::read(text).ok_or_else(none)?, who).await;
+    }
+    let (trust, unfit) = (trust(app).await?, |why| Problem::conflict(why).because("voucher-unfit"));
+    let code = Code::read(&app.network, text)
+        .and_then(|it| it.verify(&trust, app.number).map(|()| it))
+        .map_err(unfit)?;
+    let Code::Paper(voucher, _) = code else { return Err(unfit(Unfit::OtherShop)) };
+    let sheet = sheet_of(app, voucher.number).await?.ok_or_else(|| refusal(Outcome::Stopped))?;
+    Ok((sheet, voucher.number.place))
+}
+
+fn refusal(outcome: Outcome) -> Problem {
+    let (code, detail) = match outcome {
+        Outcome::Taken => {
+            ("voucher-taken", "somebody else has handed this voucher in first, and has the money")
+        }
+        Outcome::Paid | Outcome::Again | Outcome::Had => {
+            ("voucher-had", "this voucher is on this account already, and is not paid again")
+        }
+        Outcome::Late => (
+            "voucher-late",
+            "this voucher has ended: its money has returned to whoever paid for it",
+        ),
+        Outcome::Stopped => (
+            "voucher-stopped",
+            "this voucher was stopped: its money has returned to whoever paid for it",
+        ),
+        Outcome::NoAccount => {
+            ("voucher-no-account", "this voucher needs an open account in its currency")
+        }
+    };
+    Problem::conflict(detail).because(code)
+}
+
+async fn at_bank(
+    app: &Service,
+    (sheet, place): (Sheet, u16),
+    to: CustomerId,
+    by: Option<String>,
+) -> Result<Taken, Problem> {
+    let by = HandedIn {
+        account: to.to_string(),
+        name: String::new(),
+        at: now(),
+        device: None,
+        by,
+        signed: None,
+    };
+    match redeem(app, &sheet, place, to, (CustomerId(random()?).to_string(), by)).await? {
+        Outcome::Paid | Outcome::Again => {
+            let number = Number { sheet: sheet.sheet, place }.to_string();
+            Ok(Taken {
+                number,
+                account: to.to_string(),
+                currency: sheet.currency,
+                amount_minor: sheet.each_minor,
+            })
+        }
+        other => Err(refusal(other)),
+    }
+}
+
+pub(super) async fn at_desk(
+    Call { app, by, .. }: Call,
+    body: TakeVoucher,
+) -> Result<Taken, Problem> {
+    let account =
+        body.account.ok_or_else(|| Problem::input("name the account that gets the voucher"))?;
+    let (to, _) = accounts::find_open(&app, &account).await?;
+    let voucher =
+        shown(&app, &body.code, [format!("staff:{}", by.login()), "staff".to_owned()]).await?;
+    at_bank(&app, voucher, to, Some(by.login().to_owned())).await
+}
+
+pub(super) async fn at_counter(
+    Call { app, by: me, .. }: Call<Me>,
+    body: TakeVoucher,
+) -> Result<Taken, Problem> {
+    let named = me.account(body.account.as_deref())?.0;
+    let voucher = shown(&app, &body.code, [me.key.clone(), "customers".to_owned()]).await?;
+    let to = me.account_in(&voucher.0.currency).filter(|_| body.account.is_none()).unwrap_or(named);
+    at_bank(&app, voucher, to, None).await
+}

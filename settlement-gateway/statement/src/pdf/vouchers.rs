@@ -1,0 +1,163 @@
+//! A sheet of vouchers to print and cut: ten to a page, each with its code.
+
+use super::draw;
+use super::fonts::{self, Fonts};
+use super::layout::{Ink, Length, Mark, Measure, PAGE, Page, Part, Style, bold, fit, plain};
+use crate::date::Day;
+use crate::money::Money;
+use crate::text::one_line;
+use crate::words::put;
+use crate::{Language, WriteError};
+use fontdb::Database;
+use qrcode::{Color, EcLevel, QrCode};
+
+/// Vouchers of one sum.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Sheet {
+    /// What the bank is called.
+    pub bank: String,
+    /// Their currency.
+    pub currency: String,
+    /// The sum of each.
+    pub each_minor: u64,
+    /// Their last day, as in `2026-12-31`.
+    pub last_day: String,
+    /// In which language.
+    pub language: Language,
+    /// Each one's number, short code, and the text of its QR code.
+    pub vouchers: Vec<[String; 3]>,
+}
+
+/// Columns and rows of a page, the size of a voucher, and the paper that stays free inside of it.
+const GRID: (usize, usize) = (2, 5);
+const CARD: (Length, Length) = (274_000, 156_000);
+const EDGE: Length = 12_000;
+/// The side of a code at most: 39 mm.
+const CODE: Length = 110_000;
+
+/// The title, the last day, the short code's name, and two lines for whoever holds it.
+fn words(language: Language) -> [&'static str; 5] {
+    match language {
+        Language::En => [
+            "Voucher",
+            "Last day: {}",
+            "At the bank, or by telephone",
+            "Like cash: let nobody scan or photograph it but whom you pay.",
+            "Shops: scan it, and believe your screen. It is paid once.",
+        ],
+        Language::Hi => [
+            "वाउचर",
+            "आख़िरी दिन: {}",
+            "बैंक में, या फ़ोन पर",
+            "नक़द जैसा है: जिसे दें, उसके सिवा किसी को स्कैन या फ़ोटो न लेने दें।",
+            "दुकानदार: स्कैन करें और अपनी स्क्रीन को मानें। यह एक ही बार भुनता है।",
+        ],
+    }
+}
+
+/// The sheet as a PDF, with the fonts of this machine.
+///
+/// # Errors
+/// What in the sheet makes no sense, or what is missing on this machine.
+pub fn write(sheet: &Sheet) -> Result<Vec<u8>, WriteError> {
+    let (money, mut installed) = (Money::of(&sheet.currency)?, Database::new());
+    let day = Day::parse(&sheet.last_day)?.long(sheet.language.words());
+    let sum = money.grouped(sheet.each_minor);
+    let sum = sum
+        .split_once('.')
+        .filter(|(_, part)| part.bytes().all(|it| it == b'0'))
+        .map_or(&*sum, |(whole, _)| whole);
+    let [title, last, short, holder, shop] = words(sheet.language);
+    let said = [
+        &one_line(&sheet.bank),
+        title,
+        &format!("{sum} {}", sheet.currency),
+        &put(last, &[&day]),
+        short,
+        holder,
+        shop,
+    ];
+    installed.load_system_fonts();
+    let files = fonts::choose(
+        &installed,
+        &said.concat().chars().chain(' '..='~').chain(['…', '·']).collect(),
+    )?;
+    let fonts = Fonts::open(&files)?;
+    let page = |vouchers: &[[String; 3]]| {
+        let cards = vouchers
+            .iter()
+            .enumerate()
+            .map(|(place, it)| card(place, said, it, &|text, style| fonts.width(text, style)));
+        cards.collect::<Result<Vec<Page>, _>>().map(|it| it.concat())
+    };
+    draw::plain(
+        &sheet.vouchers.chunks(GRID.0 * GRID.1).map(page).collect::<Result<Vec<_>, _>>()?,
+        &fonts,
+    )
+}
+
+fn card(
+    place: usize,
+    said: [&str; 7],
+    [number, short_code, code]: &[String; 3],
+    measure: Measure,
+) -> Result<Page, WriteError> {
+    let [bank, title, sum, last, short, holder, shop] = said;
+    let left = (PAGE.0 - CARD.0 * GRID.0 as Length) / 2 + CARD.0 * (place % GRID.0) as Length;
+    let top = (PAGE.1 - CARD.1 * GRID.1 as Length) / 2 + CARD.1 * (place / GRID.0) as Length;
+    let fill =
+        |x, y, width, height, ink| Mark::Fill { x: left + x, y: top + y, width, height, ink };
+    let cuts = [
+        (0, 0, CARD.0, 400),
+        (0, CARD.1, CARD.0, 400),
+        (0, 0, 400, CARD.1),
+        (CARD.0, 0, 400, CARD.1),
+    ];
+    let mut marks: Page =
+        cuts.map(|(x, y, width, height)| fill(x, y, width, height, Ink::Soft)).into();
+    let (beside, across) = (CARD.0 - CODE - 3 * EDGE + 4_000, CARD.0 - 2 * EDGE);
+    for (y, text, style, ink, room) in [
+        (23_000, bank, bold(10_000), Ink::Seal, beside),
+        (36_000, &format!("{title} {number}"), plain(8_500), Ink::Soft, beside),
+        (66_000, sum, bold(26_000), Ink::Dark, beside),
+        (82_000, last, plain(9_000), Ink::Dark, beside),
+        (106_000, short, plain(7_500), Ink::Soft, beside),
+        (121_000, short_code, bold(13_000), Ink::Dark, beside),
+        (137_000, holder, plain(7_500), Ink::Dark, across),
+        (147_500, shop, plain(7_500), Ink::Soft, across),
+    ] {
+        // What is too long becomes smaller: only a bank's name is ever cut.
+        let size = i64::from(style.size) * i64::from(room)
+            / i64::from(measure(text, style).max(room) + 1)
+            - 100;
+        let style =
+            Style { size: Length::try_from(size).unwrap_or(style.size).max(5_500), ..style };
+        marks.push(Mark::Text {
+            x: left + EDGE,
+            y: top + y,
+            text: fit(text, room, style, measure),
+            style,
+            ink,
+            part: Part::Again,
+        });
+    }
+    let code = QrCode::with_error_correction_level(code, EcLevel::M)
+        .map_err(|why| WriteError::Failed(why.to_string()))?;
+    let square = CODE / code.width() as Length;
+    for (y, row) in (0..).zip(code.to_colors().chunks(code.width())) {
+        let mut x = 0;
+        for run in row.chunk_by(|one, other| one == other) {
+            // Rows overlap a little, or readers draw light lines between them.
+            let dark = fill(
+                CARD.0 - EDGE - CODE + x * square,
+                EDGE + y * square,
+                square * run.len() as Length,
+                square + 60,
+                Ink::Black,
+            );
+            marks.extend((run[0] == Color::Dark).then_some(dark));
+            x += run.len() as Length;
+        }
+    }
+    Ok(marks)
+}
