@@ -37,7 +37,7 @@ export function Limit({ own, balance, account, payments, go, look }) {
   return html`<section class="screen"><${Bar} title=${say("your-money")}>${account && html`<b>${money(all, currency)}</b>`}</${Bar}>
     <div class="body grows"><div class="steps"><h2>${say("your-limit")}</h2><${Sum} minor=${left} currency=${currency} kind="less" />
         <p>${stopped ? say("stopped-why") : expiry ? say(once < left ? "limit-once" : "limit-until", { day: day(expiry), once: money(once, currency) }) : say(none)}</p>
-        ${told?.why && !stopped && html`<p class="small">${whyLimit(told.why, told.is_less)} ${left > told.why.limit_minor && say("why-stays")}</p>`}
+        ${told?.why && !stopped && html`<p class="small">${whyLimit(told.why, told.is_less, left > told.why.limit_minor)} ${left > told.why.limit_minor && say("why-stays")}</p>`}
         <p class="soft small">${say(stopped ? "stopped-again" : "limit-renews")}</p>
         ${own?.clock_ahead_s ? html`<p class="soft small">${say(own.clock_ahead_s > 0 ? "clock-ahead" : "clock-behind", { minutes: Math.round(Math.abs(own.clock_ahead_s) / 60) })}</p>` : null}
         ${asked && html`<p><b>${say("asked", { sum: money(asked, currency) })}</b></p>`}

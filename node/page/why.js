@@ -9,8 +9,8 @@ function reason({ input, value }, currency) {
   return say(value === 0 && input === "days" ? "why-new" : `why-${input}${counted}`, { count, sum, time: span(value) });
 }
 
-/** Two sentences: the limit with its reasons, and what would raise it. `isLess` is for somebody who has less than the bank allows. */
-export function whyLimit({ currency, limit_minor: minor, reasons, next }, isLess) {
-  const now = say(isLess ? "why-allows" : "why-limit", { sum: money(minor, currency), reasons: reasons.map((it) => reason(it, currency)).join(", ") });
+/** Two sentences: the limit with its reasons, and what would raise it. `isLess` is for somebody who has less than the bank allows; `isNext` for who has more. */
+export function whyLimit({ currency, limit_minor: minor, reasons, next }, isLess, isNext) {
+  const now = say(isLess ? "why-allows" : isNext ? "why-next" : "why-limit", { sum: money(minor, currency), reasons: reasons.map((it) => reason(it, currency)).join(", ") });
   return next && !isLess ? `${now} ${say(`next-${next.days === 1 ? "day" : next.way}`, { sum: money(next.limit_minor, currency), count: next.days })}` : now;
 }

@@ -40,9 +40,11 @@ export function Payments({ owner, place }) {
   const asked = useData(wrong ? null : at(["accounts", account, "payments"], { amount_minor: minor, ...times, before, limit: LIMIT }), EVERY_MS);
   const whom = ({ direction, other, other_name: name, kind, by_bank: byBank }) => html`<span class="soft">${say(`way-${direction}`)}</span> ${name ?? say(other ? "other-bank" : "not-known-yet")}
     ${kind === "refund" && html` <span class="soft">· ${say("refund")}</span>`}${byBank && html` <span class="soft">· ${say("line-by-bank")}</span>`}`;
+  // The payee has never had what returns of a held payment.
+  const hasReturned = (it) => it.direction === "in" && reviewed(it.review);
   const columns = [
     { name: say("when"), show: (it) => html`<${Moment} at=${it.at} />` },
-    { name: say("with-whom"), kind: "main", show: whom },
+    { name: say("with-whom"), kind: "main", show: (it) => (hasReturned(it) ? say("returned-by-bank") : whom(it)) },
     { name: say("field-amount_minor"), kind: "sum", show: (it) => `${it.direction === "out" ? "− " : "+ "}${money(it.amount_minor, currency)}` },
     { name: say("note"), kind: "wide", show: (it) => it.memo },
     { name: say("how-far"), kind: "wide", show: (it) => html`<${Standing} of=${it.direction === "out" ? reviewed(it.review) ?? it.standing : it.standing} />` },
@@ -55,7 +57,7 @@ export function Payments({ owner, place }) {
     setText("");
     refine(place.path);
   };
-  const rows = (payments) => html`<${Table} label=${say("part-payments")} rows=${payments} columns=${columns} href=${(it) => it.id.length > CLEARING && to(["payments", it.id], { caller: account })} />`;
+  const rows = (payments) => html`<${Table} label=${say("part-payments")} rows=${payments} columns=${columns} href=${(it) => it.id.length > CLEARING && to(["payments", hasReturned(it) ? it.refund_of : it.id], { caller: account })} />`;
   // What is not in the list has not reached the bank: that is an answer for the caller, too.
   const none = html`<div class="note"><p><b>${say(isFiltered ? "no-such-payment" : "no-payments", { name, wanted })}</b></p>
     ${day && minor !== undefined && html`<p><a href=${to(place.path, { day })} onClick=${() => setText("")}>${say("all-of-day", { day: weekday(day) })}</a></p>`}

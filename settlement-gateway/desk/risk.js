@@ -56,6 +56,7 @@ export function Risk({ owner }) {
   return html`${given(useData(at(["accounts", account, "risk"]), EVERY_MS), (risk) => html`
       <p class="lead">“${whyLimit(risk)}”</p>${!risk.devices.some((it) => it.by_score) && html`<p class="note">${say("none-by-score")}</p>`}
       <${Facts} of=${[[say("score"), say("score-is", { score: risk.score, model: modelName(risk.model) })], ...risk.devices.map(device), [say("field-place"), risk.place]]} />
+      ${risk.devices.length > 0 && html`<p class="soft">${say("limit-stays")}</p>`}
       <p class="buttons"><${Offer} kind="accounts-dispute" account=${account} /><${Offer} kind="accounts-flag" account=${account} /><${Offer} kind="accounts-place" account=${account} place=${risk.place} /></p>
       <h2>${say("screen-reviews")}</h2><${ReviewList} account=${account} />
       <h2>${say("points")}</h2><p class="soft">${say("about-points")}</p><${Table} label=${say("points")} rows=${rows(risk)} columns=${columns} plain />`)}`;

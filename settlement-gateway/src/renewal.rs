@@ -235,11 +235,16 @@ impl Renewer {
         let (due, later) = looked.await?;
         let mut inputs = Vec::new();
         for (author, standing, is_here) in due {
+            let issued = |standing| renewal(&self.app.bank, &self.app.register, author, standing, is_here);
+            let input = issued(standing).await?;
+            // A device that is paused stays due, round after round: its score changes nothing.
+            if matches!(&input, Input::Renew { standing, .. } if standing.limit.is_zero()) {
+                inputs.push(input);
+                continue;
+            }
             // Whoever does not know today's score grants nothing yet.
-            let Ok(standing) = follow::renewed(&self.app, author, standing).await else { continue };
-            inputs.push(
-                renewal(&self.app.bank, &self.app.register, author, standing, is_here).await?,
-            );
+            let Ok(now) = follow::renewed(&self.app, author, standing).await else { continue };
+            inputs.push(if now == standing { input } else { issued(now).await? });
         }
         if !inputs.is_empty() {
             self.app.bank.handle(inputs).await?;

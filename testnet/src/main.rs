@@ -117,7 +117,7 @@ struct RiskArgs {
     #[arg(long)]
     json: bool,
     /// People of the town.
-    #[arg(long, value_name = "N", default_value_t = 1_500, value_parser = clap::value_parser!(u32).range(1..=10_000))]
+    #[arg(long, value_name = "N", default_value_t = 2_500, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     people: u32,
     /// What they follow from.
     #[arg(long, value_name = "N", default_value_t = 1)]

@@ -19,7 +19,7 @@ pub struct Payment {
     pub minor: u64,
     /// To whom.
     pub to: [u8; 16],
-    /// Whether the payee has it. What is held, or was, counts for speed alone: it makes nothing usual.
+    /// Whether the payee has it. What is held, or was, counts for the rule `velocity` alone.
     pub has_arrived: bool,
     /// How it was made.
     pub by: By,
@@ -147,7 +147,7 @@ impl Moment<'_> {
                     as u64
             }
             Input::DayPaid => {
-                self.last(DAY).iter().map(|it| it.minor).fold(0, u64::saturating_add)
+                self.last(DAY).iter().filter(|it| it.has_arrived).map(|it| it.minor).fold(0, u64::saturating_add)
                     / life.unit.max(1)
             }
         };
@@ -185,7 +185,7 @@ mod tests {
 
     #[test]
     fn facts_are_those_of_their_moment() {
-        assert_eq!(life().at(50 * DAY).facts(), Facts([50, 2, 200, 2, 1, 1, 5, 1, 1_000]));
+        assert_eq!(life().at(50 * DAY).facts(), Facts([50, 2, 200, 2, 1, 1, 5, 1, 300]));
         assert_eq!(life().at(30 * DAY).facts(), Facts([30, 1, 900, 2, 0, 0, 30, 0, 0]));
     }
 

@@ -77,7 +77,7 @@ impl Tiers {
     pub fn next(&self, card: &Card, facts: &Facts) -> Option<(Way, u32)> {
         let later = |days| {
             let later = |input| facts[input].saturating_add(days);
-            let facts = facts.with(Input::Days, later(Input::Days));
+            let facts = facts.with(Input::Days, later(Input::Days)).with(Input::DayPaid, 0);
             (Way::Days(days), facts.with(Input::DeviceDays, later(Input::DeviceDays)))
         };
         let ways = [

@@ -34,6 +34,16 @@ pub enum Kind {
 }
 
 impl Kind {
+    /// Seconds of an account's payments that it may look at.
+    pub fn horizon(self) -> u64 {
+        match self {
+            Self::Hour | Self::Distance | Self::Contradicted => 0,
+            Self::Velocity => 3_600,
+            Self::Amount | Self::Score => crate::life::MONTH,
+            Self::NewPayee => HORIZON,
+        }
+    }
+
     /// All of them.
     pub const ALL: [Self; 7] = [
         Self::Velocity,

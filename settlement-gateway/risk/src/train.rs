@@ -37,6 +37,12 @@ pub enum TrainError {
         /// Losses in the hold-out.
         late_losses: usize,
     },
+    /// Nothing is later than anything else.
+    #[error("nearly all cases are of one moment: a card is judged by later ones, so give each case its date")]
+    OneDate,
+    /// Probably the labels are the other way round.
+    #[error("most cases are losses: the label is 1 for a loss, and 0 where all went well")]
+    MostlyLosses,
     /// The library has given up.
     #[error("nothing could be learned: {0}")]
     Failed(String),
@@ -78,6 +84,12 @@ pub fn train<'c>(
     cases.sort_by_key(|it| it.at);
     let from = cases.get(cases.len() * 3 / 4).map_or(0, |it| it.at);
     let (early, late) = cases.split_at(cases.partition_point(|it| it.at < from));
+    if early.is_empty() && late.len() > 2 * LEARNED_MIN {
+        return Err(TrainError::OneDate);
+    }
+    if losses(cases) > (cases.len() / 2).max(LEARNED_MIN) {
+        return Err(TrainError::MostlyLosses);
+    }
     let fewer = |cases| losses(cases).min(cases.len() - losses(cases));
     if fewer(early) < LEARNED_MIN || fewer(late) < HELD_OUT_MIN {
         return Err(TrainError::TooFew {

@@ -51,6 +51,7 @@ pub(super) fn execute(client: &Client, args: &LimitArgs) -> Result<Report, Failu
     };
     let limit_minor = parse_limit(limit, currency)?;
     let body = SetLimit {
+        keep_wish: false,
         author: author.to_string(),
         limit_minor,
         by_score: limit_minor.is_none(),

@@ -1,6 +1,6 @@
 //! `payment` and `account payments`: where the money is, for whoever is asked at the counter.
 
-use hundi_api::counter::Payment;
+use hundi_api::counter::{Payment, Waited};
 use hundi_gateway::wire::accounts::Account;
 use hundi_gateway::wire::entries::Entry;
 use hundi_gateway::wire::grants::Device;
@@ -51,13 +51,23 @@ pub(super) fn show(client: &Client, id: &str) -> Result<Report, Failure> {
     Ok(Report::answered(shown, &entry))
 }
 
-/// A payment online, which is final at once.
+/// How far a payment is that the bank has held, unless its payee has it.
+fn unpaid(state: Option<Waited>) -> Option<&'static str> {
+    match state? {
+        Waited::Released => None,
+        Waited::Held => Some("held for a review"),
+        Waited::Declined | Waited::Withdrawn | Waited::Expired => Some("held and returned"),
+    }
+}
+
+/// A payment online, which is final at once unless the bank holds it.
 fn online(client: &Client, paid: &Payment) -> Result<Report, Failure> {
     let currency = parse_currency(&paid.currency).map_err(Failure::lacks)?;
     let payer: Account = client.get(&format!("/v1/accounts/{}", paid.from))?;
     let mut shown = format!(
-        "{}  settled, online\npaid     {}\nfrom     {}, {}\nto       {}, {}\n",
+        "{}  {}, online\npaid     {}\nfrom     {}, {}\nto       {}, {}\n",
         show_money(paid.amount_minor, currency),
+        unpaid(paid.review.as_ref().map(|it| it.state)).unwrap_or("settled"),
         show_moment(paid.at),
         payer.name,
         paid.from,
@@ -82,7 +92,10 @@ pub(super) fn list(payments: &Payments, currency: Currency) -> Result<Report, Fa
         let other = payment.other_name.as_ref().or(payment.other.as_ref());
         let other = other.map_or(String::new(), |other| format!("  {way} {other}"));
         let amount = show_money(payment.amount_minor, currency);
-        let (standing, kind) = (payment.standing.replace('_', " "), &payment.kind);
+        let (standing, kind, other) = match unpaid(payment.review) {
+            Some(_) if way == "from" => ("settled".to_owned(), "returned by the bank", String::new()),
+            held => (held.unwrap_or(&payment.standing).replace('_', " "), &*payment.kind, other),
+        };
         shown += &format!("{at}  {amount:>14}  {standing}  {kind}{other}\n  {}\n", payment.id);
     }
     if payments.payments.is_empty() {

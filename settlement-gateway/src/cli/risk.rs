@@ -118,7 +118,7 @@ pub(crate) struct RuleArgs {
     #[arg(long, value_name = "HOUR")]
     until: Option<u8>,
     /// Let payments pass up to this sum, in whole major units.
-    #[arg(long, value_name = "SUM", value_parser = |text: &str| text.replace(',', "").parse::<u32>())]
+    #[arg(long, value_name = "SUM", value_parser = |text: &str| text.replace(',', "").parse::<u32>().map_err(|_| "write digits alone, as in 1000"))]
     above: Option<u32>,
 }
 
@@ -216,6 +216,7 @@ fn follow(client: &Client, accounts: &[CustomerId]) -> Result<Report, Failure> {
             author: was.author,
             limit_minor: None,
             by_score: true,
+            keep_wish: true,
             account: None,
             sealing_key: None,
             show_name: None,

@@ -4,6 +4,7 @@ use super::deeds::{self, Deed, Wanted};
 use super::{Register, counter, details, devices, drawers, holders, logins, notes};
 use crate::store::{AccountRow, StoreError};
 use hundi_journal::account::CustomerId;
+use hundi_journal::hold::Pot;
 use hundi_ledger::id::PublicKey;
 use serde_json::Value;
 use std::cmp::Reverse;
@@ -98,7 +99,9 @@ fn beside(register: &dyn Register, known: &Known) -> Result<(), StoreError> {
         notes::label(register, device, "")?;
         devices::label(register, device, "")?;
     }
-    let written = references.iter().flat_map(|it| [*it, counter::written_by(account, it)]);
+    // A payment that was held has come to its payee from a pot.
+    let released = |pot: Pot| counter::written_by(&pot.account(), &pot.sum());
+    let written = references.iter().flat_map(|it| [*it, counter::written_by(account, it), released(Pot::new(it, 0))]);
     let notes =
         written.chain([notes::opening(account)]).map(|it| (counter::FORGET_NOTE, vec![it.into()]));
     let together: Vec<_> = notes.chain(BY_ACCOUNT.map(|it| (it, vec![account.0.into()]))).collect();
@@ -146,8 +149,10 @@ fn rewrite(
 fn from_value(value: &mut Value, words: &[String], only: Option<&str>) {
     let is_theirs =
         only.is_none_or(|account| value["account"] == account || value["holder"] == account);
+    let is_paid = only.is_some_and(|account| value["to"] == account);
     match value {
         Value::Object(fields) => {
+            fields.retain(|name, _| !is_paid || name != "to_name");
             fields.retain(|name, _| !is_theirs || !PERSONAL.contains(&name.as_str()));
             for (name, field) in fields {
                 match field {

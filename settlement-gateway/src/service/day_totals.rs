@@ -226,6 +226,8 @@ fn count(figures: &mut Figures, transaction: &Transaction, change: &Change) -> O
                 }
                 (Account::Customer(_), Account::Nostro) => figures.out_minor += minor,
                 (Account::Customer(_), Account::Customer(_)) if is_advance(&reference) => {}
+                // A refund through a pot counts as it leaves that.
+                (_, Account::Customer(pot)) if is_part(&reference) && Pot::of(&pot).is_some() => {}
                 (Account::Customer(_), Account::Customer(_)) if is_part(&reference) => {
                     figures.refunds += 1;
                     figures.refunded_minor += minor;

@@ -90,7 +90,7 @@ impl Found {
         let payee = app.registered(move |register| holds::name(register, &to, &to)).await?;
         let share = |(number, it): (usize, &holds::Share)| {
             let moves = it.account != hold.to;
-            let is_asked = moves && is_own(&CustomerId(it.account));
+            let is_asked = moves && hold.is_shared() && is_own(&CustomerId(it.account));
             Share {
                 from: it.named.clone(),
                 amount_minor: it.minor,

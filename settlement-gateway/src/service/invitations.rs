@@ -191,7 +191,7 @@ async fn confirm(Call { app, .. }: Call, body: Confirm) -> Result<Told, Problem>
     }
     let limit = Some(invitation.limit).filter(|_| !known.by_score.contains(&invitation.id.0));
     if limit.is_none_or(|it| !it.is_zero()) {
-        limits::allow(&app, author, limit, Some(invitation.shows_name)).await?;
+        limits::allow(&app, author, limit, Some(invitation.shows_name), false).await?;
     }
     let (id, at) = (invitation.id, now());
     app.registered(move |register| register.confirm(&id, at)).await?;

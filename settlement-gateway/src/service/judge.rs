@@ -94,13 +94,15 @@ const DEEDS_MAX: u64 = 500;
 
 /// Whether it moves that much by itself.
 async fn is_large(app: &Service, asker: &Asker, path: &str, body: &Value) -> Result<bool, Problem> {
-    let sum = sum(body);
-    if sum == 0 {
+    let (sum, by_score) = (sum(body), body["by_score"] == true);
+    if sum == 0 && !by_score {
         return Ok(false);
     }
     // Where no currency is known, the request is refused in its turn.
     let Some(currency) = currency(app, path, body).await? else { return Ok(false) };
-    Ok(sum > most(app, asker.role(), currency))
+    // A limit that follows the score may become that of the first tier.
+    let may_become = app.desk.rules.limit_tiers.all().first().filter(|_| by_score).map_or(0, |(_, limit)| *limit);
+    Ok(sum > most(app, asker.role(), currency) || u64::from(may_become) > alone(app, asker.role()))
 }
 
 /// The most that somebody in a role moves alone, in major units.

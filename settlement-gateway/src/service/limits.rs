@@ -35,7 +35,7 @@ async fn set(Call { app, .. }: Call, body: SetLimit) -> Result<Device, Problem> 
         let inputs = grants::enrol(&app, customer, row.currency, author, sealing).await?;
         app.bank.handle(inputs).await?;
     }
-    allow(&app, author, limit, body.show_name).await?;
+    allow(&app, author, limit, body.show_name, body.keep_wish).await?;
     grants::show_author(&app, author).await
 }
 
@@ -55,6 +55,7 @@ pub(super) async fn allow(
     author: AuthorId,
     limit: Option<Amount>,
     show_name: Option<bool>,
+    keeps_wish: bool,
 ) -> Result<(), Problem> {
     let key = author.key;
     let known = app.bank.ask(move |bank| {
@@ -83,13 +84,16 @@ pub(super) async fn allow(
         journal.change_standing(&key, |held| {
             // The old limit again is a no to a higher one: it brings none back that the customer has ended.
             let is_no = held.limit == limit && held.unanswered().is_some();
-            held.allow(limit, if is_no { 0 } else { since });
+            match keeps_wish {
+                true => held.follow(limit),
+                false => held.allow(limit, if is_no { 0 } else { since }),
+            }
             held.is_named = show_name.unwrap_or(held.is_named);
         })
     };
     let standing = app.stored(change).await?;
     // Whoever sets it is asked by the customer: its device is there, or soon will be.
-    let renewal = renewal(&app.bank, &app.register, key, standing, true).await?;
+    let renewal = renewal(&app.bank, &app.register, key, standing, !keeps_wish).await?;
     app.bank.handle(vec![renewal]).await?;
     app.monitor.limits.look_at(key);
     Ok(())

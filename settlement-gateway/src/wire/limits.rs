@@ -16,6 +16,9 @@ pub struct SetLimit {
     /// In the place of a sum: the limit follows the customer's score.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub by_score: bool,
+    /// Nobody has spoken to its owner: a limit that the owner has lowered or ended stays so.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub keep_wish: bool,
     /// The account that it pays from: enrols a device that is new.
     pub account: Option<String>,
     /// Its sealing key, for a device that is new.

@@ -8,6 +8,7 @@ use hundi_node::home::replace_private;
 use hundi_node::pasted::text_of;
 use hundi_risk::card::Card;
 use hundi_risk::cases::{self, date};
+use hundi_risk::facts::Input;
 use hundi_risk::figures::Figures;
 use hundi_risk::plot;
 use hundi_risk::train::{self, Learned};
@@ -22,6 +23,9 @@ pub(super) fn name(model: u32) -> String {
 }
 
 pub(super) fn cases(client: &Client, file: &Path) -> Result<Report, Failure> {
+    if file.exists() {
+        return Err(Failure::usage(anyhow!("{} is there already: name another file", file.display())));
+    }
     let table = client.patient().read(CASES)?;
     replace_private(file, &table).map_err(Failure::lacks)?;
     let count = table.split_inclusive(|it| *it == b'\n').skip(1).count();
@@ -55,6 +59,10 @@ pub(super) fn train(
         None => cases::read(&String::from_utf8_lossy(&client.patient().read(CASES)?))
             .map_err(Failure::lacks)?,
     };
+    // A column whose name is misspelt is passed over like any other.
+    let same = Input::ALL.into_iter().filter(|it| all.array_windows().all(|[one, next]| one.facts[*it] == next.facts[*it]));
+    let same = same.map(Input::name).collect::<Vec<_>>().join(", ");
+    let same = if same.is_empty() { same } else { paragraph("not learned   ", &format!("{same}: missing, or the same in all cases")) };
     let stays =
         |error| Failure::refused(anyhow!("{error}. Scores still follow {}", name(policy.model)));
     let (learned, held_out) = train::train(&mut all, &policy.card).map_err(stays)?;
@@ -71,7 +79,7 @@ pub(super) fn train(
         })
         .map_err(Failure::lacks)?;
     let shown = format!(
-        "{}\nplot  {}\n\nKept as model {number}. Scores still follow {}.\n\
+        "{same}{}\nplot  {}\n\nKept as model {number}. Scores still follow {}.\n\
          `risk compare {number}` shows what would change; `risk use {number}` switches.\n",
         figures(&learned),
         plot.display(),
@@ -115,7 +123,7 @@ fn figures(learned: &Learned) -> String {
 }
 
 fn card(card: &Card) -> String {
-    let row = |(input, steps): (&hundi_risk::facts::Input, &Vec<hundi_risk::card::Step>)| {
+    let row = |(input, steps): (&Input, &Vec<hundi_risk::card::Step>)| {
         let steps: Vec<String> =
             steps.iter().map(|it| format!("{}:{:+}", it.from, it.points)).collect();
         paragraph(&format!("  {:13}", input.name()), &steps.join(" "))
@@ -133,7 +141,7 @@ pub(super) fn list(policy: &Policy) -> Report {
     for Model { model, at, learned: Learned { cases, figures, before, .. } } in &policy.models {
         let (auroc, before) = (figures.auroc, before.auroc);
         shown += &format!(
-            "{model:<3}{:8}{}, {cases} cases, AUROC {auroc:.3} against {before:.3}\n",
+            "{model:<3}{:8}{}, from {cases} cases, AUROC {auroc:.3} against {before:.3}\n",
             mark(*model),
             date(*at)
         );

@@ -10,6 +10,7 @@ use crate::problem::Problem;
 use crate::register::holds::{self, Hold, Share};
 use crate::service::command::{act, change, read};
 use crate::service::holds::{Found, find, settle};
+use crate::service::risk::held;
 use crate::service::money::{Transfer, transfer};
 use crate::service::risk::screen::Terms;
 use crate::service::{Service, parse, sales, switches, transfers};
@@ -166,7 +167,9 @@ async fn cancel(Call { app, by: me, at: id, .. }: Call) -> Result<Told, Problem>
     let by = parties.find(|it| me.has(&CustomerId(*it))).ok_or_else(|| {
         Problem::forbidden("only who pays, is paid or has asked can end this").because("no-party")
     })?;
-    told(&app, &me, &refuse(&app, hold, by).await?).await
+    let found = refuse(&app, hold, by).await?;
+    held::withdrawn(&app, &found).await?;
+    told(&app, &me, &found).await
 }
 
 /// Ends a hold, unless the sum was passed on first.

@@ -98,12 +98,12 @@ pub(super) async fn set(app: &Service, account: CustomerId, limit: Amount) -> Re
                 }
             })?;
             if standing.limit == limit {
-                FOLLOWERS.swap(
-                    &*register,
-                    &device.0,
-                    &between,
-                    &Follower { limits: vec![new], ..before },
-                )?;
+                let mut wanted = Follower { limits: vec![new], ..before };
+                // Of two at once, either may have been the last to write the limit: both stay named until the next look.
+                while let Some(found) = FOLLOWERS.swap(&*register, &device.0, &between, &wanted)?.filter(|it| !it.limits.contains(&new)) {
+                    wanted.limits = [&found.limits[..], &[new]].concat();
+                    between = found;
+                }
                 changed.push(device);
             }
         }

@@ -16,7 +16,7 @@ use crate::wire::risk::{Matter, Review, Reviewed, State};
 use hundi_api::counter::{Waited, Waiting};
 use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::hold::{Pot, Standing};
-use hundi_journal::input::Input;
+use hundi_journal::input::{Input, part_of};
 use hundi_risk::DAY;
 use hundi_risk::rules::Met;
 
@@ -91,7 +91,7 @@ pub(in crate::service) async fn at(
     ends: [CustomerId; 2],
 ) -> Result<Option<(Hold, Waited)>, Problem> {
     let Some(pot) = ends.iter().find_map(Pot::of) else { return Ok(None) };
-    let found = find(app, pot).await?;
+    let found = settle(app, pot).await?;
     let state = waited(&found);
     Ok(found.hold.filter(|it| it.is_payment).map(|it| (it, state)))
 }
@@ -99,8 +99,11 @@ pub(in crate::service) async fn at(
 /// What has become of the payment in such a pot.
 pub(in crate::service) fn waited(found: &Found) -> Waited {
     let refused = found.hold.as_ref().and_then(|it| Some(it.refused_by? == it.pot().account().0));
+    let has_returned = found.hold.as_ref().is_some_and(|it| found.held.has(part_of(&it.reference, 0)));
     match (found.standing, refused) {
         (Standing::Passed, _) => Waited::Released,
+        // A release may still be on its way, and whoever is told that it is over pays anew.
+        (Standing::Over, _) if !has_returned => Waited::Held,
         (Standing::Open | Standing::Complete, _) => Waited::Held,
         (Standing::Over, Some(true)) => Waited::Declined,
         (Standing::Over, Some(false)) => Waited::Withdrawn,
@@ -147,6 +150,16 @@ pub(super) async fn look(app: &Service, review: Review) -> Result<Option<Review>
         .await?;
     app.monitor.happened.notify_one();
     Ok(Some(closed))
+}
+
+/// Closes the review of a hold that somebody has ended, if that was a payment.
+pub(in crate::service) async fn withdrawn(app: &Service, found: &Found) -> Result<(), Problem> {
+    let Some(hold) = found.hold.as_ref().filter(|it| it.is_payment) else { return Ok(()) };
+    let id = CustomerId(hold.reference).to_string();
+    match app.registered(move |register| risk::review(register, &id)).await? {
+        Some(review) => look(app, review).await.map(drop),
+        None => Ok(()),
+    }
 }
 
 /// Passes a payment on, or has it return, if it still waits. The pot holds the sum once, so of two who decide at once only one does.

@@ -1,6 +1,6 @@
 //! Whether an online payment passes the bank's rules, waits for a review, or is refused.
 
-use super::{Policy, held, history};
+use super::{Policy, held, history, minor};
 use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::{holds, risk};
@@ -12,7 +12,7 @@ use hundi_journal::account::CustomerId;
 use hundi_journal::hold::Pot;
 use hundi_risk::life::{By, Payment};
 use hundi_risk::place::Place;
-use hundi_risk::rules::{Action, Attempt, HORIZON, Rule, judge};
+use hundi_risk::rules::{Action, Attempt, Rule, judge};
 use tokio::sync::MutexGuard;
 
 /// What a payer says for the rules.
@@ -58,12 +58,12 @@ pub(in crate::service) async fn screen<'a>(
 ) -> Result<Passed<'a>, Problem> {
     let (policy, Transfer { reference, from, to, currency, amount, terms, .. }) =
         (Policy::of(app).await?, paid.clone());
-    let rules: Vec<Rule> = policy.on().map(|it| it.rule).collect();
+    let rules: Vec<Rule> = policy.on().map(|it| it.rule).filter(|it| amount > minor(it.above, currency)).collect();
     if rules.is_empty() || me.has(&to) {
         return Ok(Passed { held: None, _turn: None });
     }
     let turn = Some(app.risk.turns[usize::from(from.0[15]) % app.risk.turns.len()].lock().await);
-    let life = history::of(app, from, currency, HORIZON).await?;
+    let life = history::of(app, from, currency, rules.iter().map(|it| it.rule.horizon()).max().unwrap_or(0)).await?;
     let payee = app.registered(move |register| {
         // A share is for whoever gets the sum.
         let hold = Pot::of(&to).map(|pot| holds::of(register, &pot)).transpose()?.flatten();

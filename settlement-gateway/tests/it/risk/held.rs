@@ -65,6 +65,7 @@ async fn a_held_payment_is_released_once_and_can_be_given_back() {
         // Its terms name a share, which is no way round.
         let share =
             CustomerId(Pot::new(&text(&held["id"]).parse::<CustomerId>().unwrap().0, 0).share(0));
+        assert_eq!(two.asha.read(&format!("/v1/holds/{}", text(&held["id"])))["shares"][0]["request"], Value::Null);
         assert_eq!(two.asha.post(&format!("/v1/requests/{share}/accept"), &json!({})).0, 404);
 
         let review = bank.read("/v1/reviews")["reviews"][0].clone();
@@ -126,6 +127,7 @@ async fn a_held_payment_returns_when_it_is_refused_taken_back_or_forgotten() {
             (json!("declined"), 409)
         );
         two.asha.ok(&format!("/v1/holds/{}/cancel", text(&withdrawn["id"])), &json!({}));
+        assert_eq!(heard(&two.asha, &withdrawn), ["payment.held", "payment.withdrawn"]);
         assert_eq!((close(bank, &withdrawn, "clear").0, two.balances(bank)), (409, [10_000, 0]));
         let lines =
             bank.read(&format!("/v1/accounts/{}/payments", two.accounts[0]))["payments"].clone();
