@@ -280,8 +280,8 @@ demo() {
 routes() {
     "$programs/hundi-testnet" postgres cargo test --workspace --profile "$profile" --no-fail-fast --test it -- \
         "$threads" --skip an_old_copy_of_the_books --skip two_gateways_do_not_share_a_directory \
-        --skip clerks::risk --skip risk::models \
-        api:: cheats:: counter:: desk:: events:: limits:: own:: passkeys:: programs:: push:: risk:: roles:: stuck:: villages::
+        --skip clerks::risk --skip phones::vouchers --skip risk::models \
+        api:: cheats:: counter:: desk:: events:: limits:: own:: passkeys:: programs:: push:: risk:: roles:: stuck:: villages:: vouchers::
 }
 
 # What both programs answer to whatever their descriptions allow and forbid.

@@ -4,6 +4,7 @@ import { html, render, useCallback, useEffect, useMemo, useState } from "/page/v
 import { Account } from "/page/account.js";
 import { Toast, useArrived } from "/page/arrived.js";
 import { Ask, Collect, Poster } from "/page/ask.js";
+import { useClaims } from "/page/claims.js";
 import { isPayment as isPaymentCode } from "/page/codes.js";
 import { useBank } from "/page/credited.js";
 import { Detail, Refund } from "/page/detail.js";
@@ -23,7 +24,9 @@ import { Asked, Confirm, Pay } from "/page/pay.js";
 import { isPayment, tellApart, waitsForPayee } from "/page/payment.js";
 import { People, Person, tellBank } from "/page/people.js";
 import { isPutAway, openSale, tellWithdrawn } from "/page/sale.js";
+import { ShortCode, Taken } from "/page/taken.js";
 import { Village, callBoxes, learn } from "/page/village.js";
+import { NewVoucher, Voucher, Vouchers } from "/page/vouchers.js";
 import { language, say, speak } from "/page/words.js";
 
 /** How often the device is asked what is new, milliseconds. */
@@ -35,7 +38,7 @@ const SAME_PURCHASE_S = 600;
 /** So long a line may take to come, or to come back, before anybody reads that there is none; milliseconds. */
 const AWAY_AFTER = 3000;
 
-const SCREENS = { Account, Again, Ask, Asked, Collect, Confirm, Detail, Digits, Evening, Groups, History, Home, Laptop, Limit, Lock, Notify, Online, Pay, People, Person, Poster, Refund, Village };
+const SCREENS = { Account, Again, Ask, Asked, Collect, Confirm, Detail, Digits, Evening, Groups, History, Home, Laptop, Limit, Lock, NewVoucher, Notify, Online, Pay, People, Person, Poster, Refund, ShortCode, Taken, Village, Voucher, Vouchers };
 
 /** Screens at which somebody waits for a payment. */
 const AWAITING = ["Ask", "Collect", "Poster", "Online"];
@@ -73,6 +76,7 @@ function Wallet() {
     scrollTo(0, 0);
   }, []);
   const news = useArrived({ ...bank, payments: known?.payments }, at, go);
+  const claims = useClaims(device.state === "open" && Boolean(known?.own?.joined));
   const isAway = useAway(Boolean(known?.own) && !known.own.frozen && (!known.own.online || bank.isSilent));
   /** All payments, whichever way they went, the newest first. */
   const list = useMemo(() => [...(known?.payments ?? []).filter(isPayment), ...bank.credits].sort((one, other) => other.time - one.time), [known?.payments, bank.credits]);
@@ -142,7 +146,7 @@ function Wallet() {
   const later = () => { setPutOff(true); go("Home"); };
   // The first screen keeps what is typed; all others begin anew with each visit.
   const key = at.screen === "Home" ? language : `${language} ${at.visit}`;
-  const all = { ...bank, ...known, ...news, ...at, list, isAway, isNear: known.own?.boxes.length > 0, go, look, later };
+  const all = { ...bank, ...known, ...news, ...at, list, claims, isAway, isNear: known.own?.boxes.length > 0, go, look, later };
   return html`<${Toast} arrived=${Screen !== Home && !news.arrived?.stays && news.arrived} /><${Screen} key=${key} ...${all} />`;
 }
 

@@ -101,8 +101,8 @@ export function useArrived({ payments, credits, isHeard, account }, at, go) {
       // Whoever else pays by that code gets the money back.
       takeBack(sale).catch(end).then(() => received(paid));
     }
-    // What a phone has promised is told by the device that is paid, when that has judged it.
-    tell(news("bank", credits.filter((it) => !it.counterparty)));
+    // What a phone has promised is told by the device that is paid, when that has judged it. A voucher was told when it was taken.
+    tell(news("bank", credits.filter((it) => !it.counterparty && !it.voucher)));
   }, [credits, isHeard]);
   useEffect(() => { if (account) tell(news("cash", paidIn(account))); }, [account]);
   const seen = () => change((all) => all.slice(1));

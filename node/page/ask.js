@@ -2,12 +2,14 @@
 
 import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { markTold } from "/page/arrived.js";
+import { isVoucher } from "/page/claims.js";
 import { Code, Copy, Scanner, isPayment } from "/page/codes.js";
 import { ask, shows } from "/page/device.js";
 import { TAGS, fill } from "/page/languages.js";
 import { Back, Bar, Dock, Icon, Sum } from "/page/parts.js";
 import { bankNow, called, sureness } from "/page/payment.js";
 import { begin, cancelled, end, noteCancelled, openSale, pays, takeBack } from "/page/sale.js";
+import { takeScanned } from "/page/taken.js";
 import { clock, date, say } from "/page/words.js";
 
 /** For how long a code on the wall can be paid, seconds. */
@@ -78,9 +80,10 @@ export function Poster({ own: phone, request, memo, go }) {
 const last = {};
 
 /** Reads a payment, or its receipt, off the other phone's screen. */
-export function Collect({ payments, received, go, look, scanned, isPayer }) {
+export function Collect({ own, balance, payments, received, go, look, scanned, isPayer }) {
   const [part, setPart] = useState("");
   const read = async (text) => {
+    if (isVoucher(text)) return takeScanned(text, { own, balance, go });
     if (!isPayment(text)) {
       // Whoever wanted to pay still may.
       if (isPayer) return go("Pay", { scanned: text });

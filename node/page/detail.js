@@ -54,7 +54,7 @@ export function Detail({ payment: before, list, own, balance, isAway, isNear, is
   const bill = billOf(payment.hold) && html`<button class="text" onClick=${() => go("Groups", { reference: payment.hold })}>${say("to-bill")}</button>`;
   const code = bill || (id && !ended && html`<button class="text" onClick=${() => setGiven(true)}>${say(direction === "out" ? "show-again" : "receipt-code")}</button>`);
   if (isFresh && sure && direction === "out" && kind === "payment") return html`<${Paid} payment=${payment} own=${own} balance=${balance} go=${go}>${code}</${Paid}>`;
-  const canReturn = direction === "in" && kind === "payment" && sure && returned < minor && !payment.hold && (id || payment.ref?.length === OF_COUNTER);
+  const canReturn = direction === "in" && kind === "payment" && sure && returned < minor && !payment.hold && !payment.voucher && (id || payment.ref?.length === OF_COUNTER);
   return html`<section class="screen"><${Bar} title=${time}><button class="text" onClick=${() => go("History")}>${say("history")}</button></${Bar}>
     <${Slip} name=${say(direction === "in" ? "from" : "to", { name: called(payment) })} seal=${called(payment)}>
       <div role="status" class="lines">${(ended || disputed) && html`<${Yet}>${sureness(payment).marks} ${ended ? text : say("under-review")}</${Yet}>`}

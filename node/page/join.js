@@ -7,6 +7,7 @@ import { forgetListed } from "/page/credited.js";
 import { FirstScreen } from "/page/home.js";
 import { toNext } from "/page/languages.js";
 import { Back, Bar, Dock, Seal, Sum } from "/page/parts.js";
+import { forgetVouchers } from "/page/vouchers.js";
 import { language, money, say, switchLanguage } from "/page/words.js";
 
 /** Why a device does not answer, and what to do. */
@@ -97,6 +98,7 @@ export function Again({ invitation, payments, balance, go }) {
   const waits = payments.filter((it) => it.direction === "in" && it.state === "received").reduce((sum, it) => sum + it.amount_minor, 0);
   const begin = () => {
     forgetListed();
+    forgetVouchers();
     beginAgain(invitation);
   };
   return html`<section class="screen"><div class="middle"><h1 class="name">${say("again-sure")}</h1><p class="soft">${say("again-why")}</p>

@@ -46,7 +46,7 @@ export function Limit({ own, balance, account, payments, go, look }) {
         <${Problem} text=${problem || (!asked && last?.reason)} /></div>
       ${own && html`<div>${leads("Account", say("account"), account && money(account.balance_minor, currency))}${leads("Lock", say("lock"), say(isLocked() ? "on" : "off"))}
         ${leads("Groups", say("groups"))}${leads("Village", say("box"), own.boxes.length > 0 && say("box-in-reach"))}
-        ${leads("Notify", say("notify"), say(isNotified() ? "on" : "off"))}</div>`}
+        ${leads("Notify", say("notify"), say(isNotified() ? "on" : "off"))}${leads("Vouchers", say("vouchers"))}</div>`}
       <${FirstScreen} /></div>
     <${Dock}><${Back} go=${go} /></${Dock}></section>`;
 }

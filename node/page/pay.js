@@ -1,6 +1,7 @@
 // Paying: whom, how much, and why not where it cannot be.
 
 import { html, useRef, useState } from "/page/vendor/preact.js";
+import { isVoucher } from "/page/claims.js";
 import { Problem, Scanner, isPayment } from "/page/codes.js";
 import { ask } from "/page/device.js";
 import { billOf, isInvitation } from "/page/groups.js";
@@ -12,16 +13,18 @@ import { bankNow, called, sureness, waitsForPayee } from "/page/payment.js";
 import { isFull, keep, ownName, people } from "/page/people.js";
 import { spendable } from "/page/purse.js";
 import { Slip } from "/page/slip.js";
+import { takeScanned } from "/page/taken.js";
 import { isBox, learn } from "/page/village.js";
 import { where } from "/page/where.js";
 import { clock, date, money, readSum, say, sign } from "/page/words.js";
 
 /** Finds a payee's request. What was `scanned` has come as a link, or from a table. */
-export function Pay({ own, go, scanned }) {
+export function Pay({ own, balance, go, scanned }) {
   const read = async (text, all, isSeen) => {
     // Whoever has sent a link, a text or a picture is not let in by it.
     if (isLogin(text) && !(isSeen && own)) throw new Error(say("laptop-link"));
     if (text.startsWith("WIFI:")) throw new Error(say("box-wifi-code"));
+    if (isVoucher(text)) return takeScanned(text, { own, balance, go });
     if (isLogin(text)) go("Laptop", { code: text.trim() });
     else if (isPayment(text)) go("Collect", { scanned: all, isPayer: true });
     else if (own && isInvitation(text)) go("Groups", { invitation: text });

@@ -18,7 +18,8 @@ export function tellApart(payments) {
 }
 
 /** A name: the reader's own, else the one that the bank has verified, else the beginning of a key; with that where two have one name. */
-export function called({ name, counterparty, payee, kind, hold, review }) {
+export function called({ name, counterparty, payee, kind, hold, review, voucher }) {
+  if (voucher) return say("voucher-number", { number: voucher });
   // Its payee has never had a share that returns.
   if ((hold || isBack(review)) && kind === "refund") return say("the-bank");
   const author = counterparty ?? payee ?? "";

@@ -18,8 +18,8 @@ const canCall = Number(navigator.userAgent.match(/Chrome\/(\d+)/)?.[1]) >= CHROM
 /** Each has a `name`, and `isUsed` once its owner has said yes or no. The newest first. */
 const known = () => JSON.parse(localStorage.getItem(KNOWN) ?? "[]");
 const used = () => known().filter((it) => it.isUsed).map((it) => it.name);
-const carries = () => localStorage.getItem(CARRIES) !== null;
-const host = (name) => name.slice(0, name.lastIndexOf("-"));
+export const carries = () => localStorage.getItem(CARRIES) !== null;
+export const host = (name) => name.slice(0, name.lastIndexOf("-"));
 
 function keep(all) {
   const called = all.filter((it) => it.isUsed).slice(0, USED_MAX);

@@ -7,6 +7,7 @@ import { atCounter, unanswered } from "/page/online.js";
 import { Icon, Seal } from "/page/parts.js";
 import { called, isUrgent, sureness, waitsForPayee } from "/page/payment.js";
 import { cancelled, noteCancelled } from "/page/sale.js";
+import { isNews, lastMoment } from "/page/taken.js";
 import { choose, counted, unasked } from "/page/village.js";
 import { date, has, money, say } from "/page/words.js";
 
@@ -35,8 +36,19 @@ function ofVillage(own, go) {
   return trip ? [html`<${Card} key="trip" mark=${mark} text=${say(trip.handed ? "carries-answers" : "carries", { payments: counted(trip.payments) })} />`] : [];
 }
 
+/** What became of a voucher, unless it was simply paid; and those that the bank has not answered. */
+function ofVouchers(claims, currency, go) {
+  const look = (screen, parts) => html`<button class="or" onClick=${() => go(screen, parts)}>${say("look")}</button>`;
+  const [news, open] = [claims.find(isNews), claims.filter((it) => it.is_own && !it.outcome)];
+  const sum = (all) => money(all.reduce((sum, it) => sum + it.amount_minor, 0), currency);
+  if (news) return [html`<${Card} key="voucher" mark="!" text=${say(news.outcome === "again" ? "claim-news-again" : "claim-news", { sum: sum([news]) })}>${look("Taken", { id: news.id })}</${Card}>`];
+  if (open.length > 0) return [html`<${Card} key="voucher" mark="◔" text=${say("claims-wait", { sum: sum(open), time: lastMoment(Math.min(...open.map((it) => it.until))) })}>${look("Vouchers")}</${Card}>`];
+  const carried = claims.findLast((it) => !it.is_own && !it.isLeft);
+  return carried ? [html`<${Card} key="voucher" mark=${html`<${Icon} name="box" />`} text=${say(claims.some((it) => !it.outcome) ? "claims-carried" : "claims-answered")} />`] : [];
+}
+
 /** All of them, the most pressing first. */
-export function cards({ own, account, payments, credits, requests, answered, go }) {
+export function cards({ own, account, balance, payments, claims, credits, requests, answered, go }) {
   const about = (payment) => ({ sum: money(payment.amount_minor, payment.currency), name: called(payment), day: payment.claim_until && date(payment.claim_until) });
   const card = (text, button, open, mark) => (payment) => html`<${Card} key=${payment.id ?? payment.key ?? payment.ref} name=${called(payment)} mark=${mark} text=${say(text, about(payment))}>
     <button class="or" onClick=${() => open(payment)}>${say(button)}</button></${Card}>`;
@@ -56,6 +68,7 @@ export function cards({ own, account, payments, credits, requests, answered, go 
     ...payments.filter((it) => it.direction === "in" && sureness(it).disputed).slice(0, 1).map(card("disputed", "look", detail, "!")),
     ...requests.filter((it) => !silent.some(({ key }) => key === it.id)).map((request) => html`<${Asks} key=${request.id} request=${request} answered=${answered} go=${go} />`),
     ...Object.entries(account?.off ?? {}).filter(([way]) => has(`off-${way}`)).map(([way, notice]) => html`<${Card} key=${way} mark="!" text="${say(`off-${way}`)} ${notice}" />`),
+    ...ofVouchers(claims, balance.currency, go),
     ...(own ? ofVillage(own, go) : []),
   ];
 }

@@ -20,6 +20,7 @@ import { Request } from "/counter/request.js";
 import { Rules } from "/counter/rules.js";
 import { Send } from "/counter/send.js";
 import { Statement } from "/counter/statement.js";
+import { Voucher } from "/counter/voucher.js";
 import { say, setZone, speak, switchLanguage } from "/counter/words.js";
 
 /** An address with the secret of the bank's link, and where this tab keeps that until it is used. */
@@ -40,6 +41,7 @@ const SCREENS = {
   passkeys: () => html`<${Passkeys} />`,
   programs: () => html`<${Programs} />`,
   rules: () => html`<${Rules} />`,
+  voucher: () => html`<${Voucher} />`,
   ward: ({ of, month }) => (month ? html`<${Moved} key=${of} month=${month} ward=${of} />` : html`<${Ward} key=${of} id=${of} />`),
   me: ({ me, left, spoken }) => html`<${Me} me=${me} left=${left} spoken=${spoken} />`,
 };

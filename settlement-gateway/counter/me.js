@@ -31,6 +31,7 @@ export function Me({ me: first, left, spoken }) {
     <a class="more" href="#/details">${say("details")}</a>
     <a class="more" href="#/pause">${say(paused ? "resume" : "pause")}</a>
     <a class="more" href="#/contacts">${say("contacts")}</a>
+    <a class="more" href="#/voucher">${say("voucher")}</a>
     ${(me.phone || email) && html`<${Offer}><a class="more" href="#/passkeys">${say("passkeys")}</a></${Offer}>`}
     ${(me.phone || email) && html`<a class="more" href="#/programs">${say("programs")}</a>`}<${Problem} text=${problem} />
     <div class="actions"><p class="soft middle">${say("log-out-why")}</p><button onClick=${out}>${say("log-out")}</button>

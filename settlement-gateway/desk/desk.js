@@ -29,6 +29,7 @@ import { Programs } from "/desk/screens/programs.js";
 import { Off, Switches } from "/desk/screens/switches.js";
 import { Till, Tills } from "/desk/screens/tills.js";
 import { Today } from "/desk/screens/today.js";
+import { Sheet, Vouchers } from "/desk/screens/vouchers.js";
 import { useTasks } from "/desk/tasks.js";
 import { say } from "/desk/words.js";
 
@@ -37,9 +38,9 @@ const SCREENS = {
   __proto__: null,
   today: [Today], customers: [Customers, Customer], devices: [Device, Device], payments: [Payment, Payment], deeds: [Deeds, Deed],
   do: [Form, Form], reviews: [Reviews, Review], books: [Books, Books], invitations: [Invitations], applications: [Applications], limits: [Limits], staff: [Staff], me: [Me],
-  tills: [Tills, Till], journal: [Journal], calls: [Calls], figures: [Figures], switches: [Switches], rules: [Rules], programs: [Programs],
+  tills: [Tills, Till], journal: [Journal], calls: [Calls], figures: [Figures], switches: [Switches], rules: [Rules], programs: [Programs], vouchers: [Vouchers, Sheet],
 };
-const MENU = ["today", "customers", "tills", "calls", "applications", "invitations", "limits", "reviews", "deeds", "journal", "books", "figures", "rules", "switches"];
+const MENU = ["today", "customers", "tills", "calls", "applications", "invitations", "limits", "vouchers", "reviews", "deeds", "journal", "books", "figures", "rules", "switches"];
 /** What `hundi history` and the phones show of a payment. */
 const PAYMENT = /^(?:\s*[0-9a-f]){64}$/i;
 

@@ -32,7 +32,9 @@ function shown(name, value, { currency, owner }) {
   if (name === "holder") return html`<${HolderName} holder=${value} links />`;
   if (name === "author") return html`<a href=${to(["devices", value])}>${deviceName(value, owner)}</a>`;
   if (name === "denied") return value.length ? value.map((it) => html`<a href=${to(["payments", it])}>${short(it)}</a> `) : say("nobody");
-  if (name === "date") return weekday(value);
+  if (name === "sheet") return html`<a href=${to(["vouchers", value])}>${value}</a>`;
+  if (name === "count") return value;
+  if (name === "date" || name === "last_day") return weekday(value);
   if (name === "bank") return say("bank-number", { number: value });
   if (name === "file") return short(value);
   if (name.endsWith("_s")) return sayMany("days", value / 86_400);

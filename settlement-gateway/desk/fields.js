@@ -14,8 +14,8 @@ export const CHOICES = {
 const TICKS = ["show_name", "same_person", "credit", "bearer"];
 const CUSTOMERS = ["to", "account", "other"];
 /** What may be left empty: without a label a device has none any more, and not all cash has a slip. */
-const OPTIONAL = ["label", "memo", "slip", "cap_minor", "guarantee_minor", "lost", "email", "box", "payments", "days", "payment", "place"];
-const NUMBERS = ["tier", "lost", "payments", "days", "threshold", "until", "above"];
+const OPTIONAL = ["label", "memo", "slip", "cap_minor", "guarantee_minor", "lost", "email", "box", "payments", "days", "payment", "place", "last_day"];
+const NUMBERS = ["tier", "lost", "payments", "days", "threshold", "until", "above", "count"];
 /** What is there before somebody types; times are in days. */
 const USUAL = { show_name: true, expires_s: "1", claim_s: "7", group: "everybody" };
 const DAY_S = 86_400;
@@ -123,6 +123,6 @@ export function Field({ name, value, change, currency, currencies, wrong, kind, 
   if (name in CHOICES) {
     return html`<fieldset class="field" id=${id} tabindex="-1"><legend>${label}</legend><${Choice} name=${name} value=${value} change=${change} />${more}</fieldset>`;
   }
-  const own = { currency: { currencies }, expires_s: { inputmode: "numeric" }, claim_s: { inputmode: "numeric" }, digits: { inputmode: "numeric" }, phone: { inputmode: "tel" } }[name] ?? (isSum(name) ? { currency } : CUSTOMERS.includes(name) ? { label } : {});
+  const own = { currency: { currencies }, expires_s: { inputmode: "numeric" }, claim_s: { inputmode: "numeric" }, digits: { inputmode: "numeric" }, count: { inputmode: "numeric" }, last_day: { type: "date" }, phone: { inputmode: "tel" } }[name] ?? (isSum(name) ? { currency } : CUSTOMERS.includes(name) ? { label } : {});
   return html`<div class="field"><label for=${id}>${label}</label>${more}<${inputOf(name)} id=${id} value=${value} change=${change} ...${own} ...${aria} /></div>`;
 }

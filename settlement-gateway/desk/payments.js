@@ -57,7 +57,7 @@ export function Payments({ owner, place }) {
     setText("");
     refine(place.path);
   };
-  const rows = (payments) => html`<${Table} label=${say("part-payments")} rows=${payments} columns=${columns} href=${(it) => it.id.length > CLEARING && to(["payments", hasReturned(it) ? it.refund_of : it.id], { caller: account })} />`;
+  const rows = (payments) => html`<${Table} label=${say("part-payments")} rows=${payments} columns=${columns} href=${(it) => it.voucher ? to(["vouchers", it.voucher]) : it.id.length > CLEARING && to(["payments", hasReturned(it) ? it.refund_of : it.id], { caller: account })} />`;
   // What is not in the list has not reached the bank: that is an answer for the caller, too.
   const none = html`<div class="note"><p><b>${say(isFiltered ? "no-such-payment" : "no-payments", { name, wanted })}</b></p>
     ${day && minor !== undefined && html`<p><a href=${to(place.path, { day })} onClick=${() => setText("")}>${say("all-of-day", { day: weekday(day) })}</a></p>`}

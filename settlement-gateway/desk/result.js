@@ -15,13 +15,14 @@ import { Do, Exact, Problem } from "/desk/parts.js";
 import { CASH, Receipt } from "/desk/receipt.js";
 import { whoIsHere } from "/desk/role.js";
 import { SaveAccounts } from "/desk/save-file.js";
+import { PrintSheet } from "/desk/screens/vouchers.js";
 import { money, say } from "/desk/words.js";
 
 /** Somebody waits at the counter for the colleague, milliseconds. */
 const WAITS_MS = 3_000;
 
 /** What nobody does twice in a row. */
-const ONCE = ["tills", "accounts-correct", "accounts-merge", "accounts-erase", "accounts-pause", "accounts-resume", "accounts-close", "switches-on", "keys-end", "webhooks-replay", "webhooks-remove", "risk-rule", "risk-use", "accounts-place", "accounts-dispute", "accounts-flag"];
+const ONCE = ["tills", "accounts-correct", "accounts-merge", "accounts-erase", "accounts-pause", "accounts-resume", "accounts-close", "switches-on", "keys-end", "webhooks-replay", "webhooks-remove", "risk-rule", "risk-use", "accounts-place", "accounts-dispute", "accounts-flag", "vouchers-stop"];
 
 const MARKS = { done: "✓", waits: "◔", refused: "✕", declined: "✕", unclear: "?" };
 
@@ -76,6 +77,7 @@ function Handover({ deed }) {
   if (kind.startsWith("clearings") && deed.state === "done") {
     return html`<${Cleared} clearings=${deed.answer.clearings} />${kind === "clearings" && html`<p class="buttons"><${SaveFor} main bank=${parts.bank} /></p>`}`;
   }
+  if (kind === "vouchers" && deed.state === "done") return html`<p><a href=${to(["vouchers", deed.answer.sheet])}>${say("sheet-number", deed.answer)}</a></p><${PrintSheet} ...${deed.answer} />`;
   if (kind === "entries-take" && deed.state === "done") return html`<${Handed} ...${deed.answer} />`;
   if (kind === "accounts-export" && deed.state === "done") return html`<p class="buttons"><${SaveAccounts} /></p>`;
   if (!["invitations", "staff", "staff-link", "holders", "holders-approve", "holders-link"].includes(kind) || deed.state !== "done") return null;

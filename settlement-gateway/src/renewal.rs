@@ -235,7 +235,8 @@ impl Renewer {
         let (due, later) = looked.await?;
         let mut inputs = Vec::new();
         for (author, standing, is_here) in due {
-            let issued = |standing| renewal(&self.app.bank, &self.app.register, author, standing, is_here);
+            let issued =
+                |standing| renewal(&self.app.bank, &self.app.register, author, standing, is_here);
             let input = issued(standing).await?;
             // A device that is paused stays due, round after round: its score changes nothing.
             if matches!(&input, Input::Renew { standing, .. } if standing.limit.is_zero()) {

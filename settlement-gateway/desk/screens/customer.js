@@ -14,12 +14,13 @@ import { Refusals } from "/desk/refusals.js";
 import { Risk } from "/desk/risk.js";
 import { CallsOf } from "/desk/screens/calls.js";
 import { DeedList } from "/desk/screens/deeds.js";
+import { VouchersOf } from "/desk/screens/vouchers.js";
 import { Statement } from "/desk/statement.js";
 import { today } from "/desk/when.js";
 import { say } from "/desk/words.js";
 
 const EVERY_MS = 10_000;
-const PARTS = { __proto__: null, payments: Payments, details: Details, devices: Devices, risk: Risk, statement: Statement, refusals: Refusals, calls: CallsOf, deeds: DeedList };
+const PARTS = { __proto__: null, payments: Payments, details: Details, devices: Devices, vouchers: VouchersOf, risk: Risk, statement: Statement, refusals: Refusals, calls: CallsOf, deeds: DeedList };
 
 function Deeds({ owner, paused }) {
   const { account, name, closed, shop } = owner;

@@ -147,7 +147,11 @@ impl Moment<'_> {
                     as u64
             }
             Input::DayPaid => {
-                self.last(DAY).iter().filter(|it| it.has_arrived).map(|it| it.minor).fold(0, u64::saturating_add)
+                self.last(DAY)
+                    .iter()
+                    .filter(|it| it.has_arrived)
+                    .map(|it| it.minor)
+                    .fold(0, u64::saturating_add)
                     / life.unit.max(1)
             }
         };

@@ -38,7 +38,9 @@ pub enum TrainError {
         late_losses: usize,
     },
     /// Nothing is later than anything else.
-    #[error("nearly all cases are of one moment: a card is judged by later ones, so give each case its date")]
+    #[error(
+        "nearly all cases are of one moment: a card is judged by later ones, so give each case its date"
+    )]
     OneDate,
     /// Probably the labels are the other way round.
     #[error("most cases are losses: the label is 1 for a loss, and 0 where all went well")]

@@ -61,7 +61,7 @@ pub(crate) struct IssueArgs {
     /// promise, down to three tenths.
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u8).range(1..))]
     unsettled: u8,
-    /// Whoever has the key may spend: a voucher.
+    /// Whoever has the key may spend.
     #[arg(long)]
     bearer: bool,
     #[command(flatten)]

@@ -93,7 +93,9 @@ pub(super) fn list(payments: &Payments, currency: Currency) -> Result<Report, Fa
         let other = other.map_or(String::new(), |other| format!("  {way} {other}"));
         let amount = show_money(payment.amount_minor, currency);
         let (standing, kind, other) = match unpaid(payment.review) {
-            Some(_) if way == "from" => ("settled".to_owned(), "returned by the bank", String::new()),
+            Some(_) if way == "from" => {
+                ("settled".to_owned(), "returned by the bank", String::new())
+            }
             held => (held.unwrap_or(&payment.standing).replace('_', " "), &*payment.kind, other),
         };
         shown += &format!("{at}  {amount:>14}  {standing}  {kind}{other}\n  {}\n", payment.id);

@@ -101,7 +101,9 @@ fn beside(register: &dyn Register, known: &Known) -> Result<(), StoreError> {
     }
     // A payment that was held has come to its payee from a pot.
     let released = |pot: Pot| counter::written_by(&pot.account(), &pot.sum());
-    let written = references.iter().flat_map(|it| [*it, counter::written_by(account, it), released(Pot::new(it, 0))]);
+    let written = references
+        .iter()
+        .flat_map(|it| [*it, counter::written_by(account, it), released(Pot::new(it, 0))]);
     let notes =
         written.chain([notes::opening(account)]).map(|it| (counter::FORGET_NOTE, vec![it.into()]));
     let together: Vec<_> = notes.chain(BY_ACCOUNT.map(|it| (it, vec![account.0.into()]))).collect();

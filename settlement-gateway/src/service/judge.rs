@@ -101,7 +101,14 @@ async fn is_large(app: &Service, asker: &Asker, path: &str, body: &Value) -> Res
     // Where no currency is known, the request is refused in its turn.
     let Some(currency) = currency(app, path, body).await? else { return Ok(false) };
     // A limit that follows the score may become that of the first tier.
-    let may_become = app.desk.rules.limit_tiers.all().first().filter(|_| by_score).map_or(0, |(_, limit)| *limit);
+    let may_become = app
+        .desk
+        .rules
+        .limit_tiers
+        .all()
+        .first()
+        .filter(|_| by_score)
+        .map_or(0, |(_, limit)| *limit);
     Ok(sum > most(app, asker.role(), currency) || u64::from(may_become) > alone(app, asker.role()))
 }
 

@@ -33,7 +33,7 @@ pub struct IssueGrant {
     /// How many of its payments may be unsettled at once.
     #[schema(value_type = Option<u8>, minimum = 1)]
     pub unsettled_max: Option<NonZeroU8>,
-    /// Whoever has the key may spend: a voucher.
+    /// Whoever has the key may spend.
     #[serde(default)]
     pub bearer: bool,
 }

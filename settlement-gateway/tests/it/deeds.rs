@@ -22,7 +22,7 @@ async fn what_a_command_does_at_the_books_a_deed_does() {
         assert_eq!((&linked["state"], &linked["name"]), (&json!("done"), &json!("Asha")));
         assert_eq!(sita.read(&format!("/v1/accounts/{other}"))["links"], json!([account]));
 
-        // A voucher is money that leaves the account: above the threshold it takes two, in parts, too.
+        // A bearer grant is money that leaves the account: above the threshold it takes two, in parts, too.
         let voucher = |minor: u64| {
             let author = asha.author.to_string();
             let body = json!({ "account": account, "author": author, "limit_minor": minor, "bearer": true });

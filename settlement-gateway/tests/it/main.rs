@@ -44,4 +44,5 @@ mod softhsm;
 mod stuck;
 mod verdicts;
 mod villages;
+mod vouchers;
 mod writes;

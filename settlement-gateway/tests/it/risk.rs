@@ -22,7 +22,7 @@ const DAY: u64 = 86_400;
 const ASHA: CustomerId = CustomerId([7; 16]);
 const SHOP: CustomerId = CustomerId([8; 16]);
 
-fn now() -> u64 {
+pub(crate) fn now() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs()
 }
 
@@ -92,7 +92,7 @@ async fn after(days: u64, every_h: usize, test: impl FnOnce(&Api, Api, Person) +
 }
 
 /// Runs a test at a new bank.
-async fn at_a_bank(test: impl FnOnce(&Api, Api) + Send + 'static) {
+pub(crate) async fn at_a_bank(test: impl FnOnce(&Api, Api) + Send + 'static) {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let ran = gateway.with(move |bank| {
@@ -106,6 +106,12 @@ async fn at_a_bank(test: impl FnOnce(&Api, Api) + Send + 'static) {
 fn asks(people: &Api, phone: &Person, path: &str, what: &str) -> Value {
     let at = now();
     people.ok(path, &json!({ "author": phone.author.to_string(), "at": at, "signature": phone.inquire(people.base(), what, at).to_string() }))
+}
+
+pub(crate) fn logged_in(people: &Api, phone: &Person) -> Api {
+    let (at, author) = (now(), phone.author.to_string());
+    let question = json!({ "author": author, "at": at, "signature": phone.inquire(people.base(), "login", at).to_string() });
+    people.with_token(text(&people.ok("/v1/logins/device", &question)["token"]))
 }
 
 fn set(bank: &Api, phone: &Person, minor: Option<u64>) -> Value {
@@ -244,6 +250,24 @@ async fn nobody_is_told_more_than_the_account_holds_and_a_limit_is_a_sum_or_the_
         assert_eq!(bank.post("/v1/limits", &json!({ "author": author, "by_score": true })).0, 409);
         let says = bank.read(&format!("/v1/accounts/{account}/risk"))["says"].clone();
         assert!(text(&says).contains("1 stopped phone"), "{says}");
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_switch_to_the_score_leaves_what_the_owner_has_wished() {
+    at_a_bank(|bank, _| {
+        let (mut phone, _) = open(bank, "Asha", 11, 500_000, 100);
+        let half = newest(&set(bank, &phone, Some(100_000)));
+        bank.submit(&[phone.ask(half, 20_000).item]);
+        let (author, path) = (phone.author.to_string(), format!("/v1/grants/{}", phone.author));
+        until(bank, &path, |it| it["standing"]["in_force_minor"] == 20_000);
+        let now = bank
+            .ok("/v1/limits", &json!({ "author": author, "by_score": true, "keep_wish": true }));
+        assert_eq!(
+            [&now["standing"]["limit_minor"], &now["standing"]["in_force_minor"]],
+            [50_000, 20_000]
+        );
     })
     .await;
 }

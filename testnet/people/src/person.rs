@@ -10,9 +10,10 @@ use hundi_ledger::money::Amount;
 use hundi_ledger::record::entry::{Class, Entry, Kind, body_hash};
 use hundi_ledger::record::item::Item;
 use hundi_ledger::record::receipt::{PayeeVerdict, Statement};
-use hundi_ledger::record::sign;
+use hundi_ledger::record::{Signed, sign};
 use hundi_ledger::seal::{self, ContentKey, SealingSecret, Shared, content_key};
 use hundi_ledger::sign::SecretKey;
+use hundi_ledger::voucher::{Claim, Voucher};
 
 /// When everything is signed, by the phone's clock.
 const TIME: u32 = 7;
@@ -73,6 +74,11 @@ impl std::fmt::Debug for Made {
 }
 
 impl Person {
+    /// Signs a bound voucher over to a shop.
+    pub fn sign_over(&self, voucher: Signed<Voucher>, shop: AuthorId) -> Claim {
+        Claim::sign(&self.network, voucher, shop, &self.secret)
+    }
+
     /// Signs a question to the bank, which is found at `origin`.
     pub fn inquire(&self, origin: &str, what: &str, at: u64) -> Signature {
         let (network, author) = (self.network, self.author);

@@ -320,7 +320,7 @@ fn a_clerk_says_what_a_phone_shows_and_does_what_commands_do() {
         window.sees("A cheque, by the machine").unwrap();
         shown("machine");
 
-        // A voucher, whose key no device of the bank has yet.
+        // A bearer grant, whose key no device of the bank has yet.
         let status: Value = desk.client().get("/v1/status").unwrap();
         let text = |name: &str| status[name].as_str().unwrap().parse().unwrap();
         let voucher = Person::new(
@@ -329,9 +329,9 @@ fn a_clerk_says_what_a_phone_shows_and_does_what_commands_do() {
             20 + u8::from(dark),
         );
         open(&format!("customers/{account}/devices"));
-        window.sees("New voucher").unwrap();
+        window.sees("New single grant").unwrap();
         shown("devices");
-        follow(&window, "New voucher");
+        follow(&window, "New single grant");
         window.sees("whoever has its key may spend it").unwrap();
         window.press("Issue a grant of").unwrap();
         window.sees("Fill this in.").unwrap();

@@ -6,6 +6,7 @@ mod groups;
 mod moments;
 mod notify;
 mod village;
+mod vouchers;
 
 use crate::until;
 use hundi_testnet::browser::{Driver, INSECURE, Window};

@@ -24,7 +24,10 @@ pub(super) fn name(model: u32) -> String {
 
 pub(super) fn cases(client: &Client, file: &Path) -> Result<Report, Failure> {
     if file.exists() {
-        return Err(Failure::usage(anyhow!("{} is there already: name another file", file.display())));
+        return Err(Failure::usage(anyhow!(
+            "{} is there already: name another file",
+            file.display()
+        )));
     }
     let table = client.patient().read(CASES)?;
     replace_private(file, &table).map_err(Failure::lacks)?;
@@ -60,9 +63,15 @@ pub(super) fn train(
             .map_err(Failure::lacks)?,
     };
     // A column whose name is misspelt is passed over like any other.
-    let same = Input::ALL.into_iter().filter(|it| all.array_windows().all(|[one, next]| one.facts[*it] == next.facts[*it]));
+    let same = Input::ALL
+        .into_iter()
+        .filter(|it| all.array_windows().all(|[one, next]| one.facts[*it] == next.facts[*it]));
     let same = same.map(Input::name).collect::<Vec<_>>().join(", ");
-    let same = if same.is_empty() { same } else { paragraph("not learned   ", &format!("{same}: missing, or the same in all cases")) };
+    let same = if same.is_empty() {
+        same
+    } else {
+        paragraph("not learned   ", &format!("{same}: missing, or the same in all cases"))
+    };
     let stays =
         |error| Failure::refused(anyhow!("{error}. Scores still follow {}", name(policy.model)));
     let (learned, held_out) = train::train(&mut all, &policy.card).map_err(stays)?;

@@ -100,7 +100,10 @@ pub(super) async fn set(app: &Service, account: CustomerId, limit: Amount) -> Re
             if standing.limit == limit {
                 let mut wanted = Follower { limits: vec![new], ..before };
                 // Of two at once, either may have been the last to write the limit: both stay named until the next look.
-                while let Some(found) = FOLLOWERS.swap(&*register, &device.0, &between, &wanted)?.filter(|it| !it.limits.contains(&new)) {
+                while let Some(found) = FOLLOWERS
+                    .swap(&*register, &device.0, &between, &wanted)?
+                    .filter(|it| !it.limits.contains(&new))
+                {
                     wanted.limits = [&found.limits[..], &[new]].concat();
                     between = found;
                 }

@@ -99,7 +99,8 @@ pub(in crate::service) async fn at(
 /// What has become of the payment in such a pot.
 pub(in crate::service) fn waited(found: &Found) -> Waited {
     let refused = found.hold.as_ref().and_then(|it| Some(it.refused_by? == it.pot().account().0));
-    let has_returned = found.hold.as_ref().is_some_and(|it| found.held.has(part_of(&it.reference, 0)));
+    let has_returned =
+        found.hold.as_ref().is_some_and(|it| found.held.has(part_of(&it.reference, 0)));
     match (found.standing, refused) {
         (Standing::Passed, _) => Waited::Released,
         // A release may still be on its way, and whoever is told that it is over pays anew.

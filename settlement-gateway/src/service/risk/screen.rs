@@ -58,12 +58,19 @@ pub(in crate::service) async fn screen<'a>(
 ) -> Result<Passed<'a>, Problem> {
     let (policy, Transfer { reference, from, to, currency, amount, terms, .. }) =
         (Policy::of(app).await?, paid.clone());
-    let rules: Vec<Rule> = policy.on().map(|it| it.rule).filter(|it| amount > minor(it.above, currency)).collect();
+    let rules: Vec<Rule> =
+        policy.on().map(|it| it.rule).filter(|it| amount > minor(it.above, currency)).collect();
     if rules.is_empty() || me.has(&to) {
         return Ok(Passed { held: None, _turn: None });
     }
     let turn = Some(app.risk.turns[usize::from(from.0[15]) % app.risk.turns.len()].lock().await);
-    let life = history::of(app, from, currency, rules.iter().map(|it| it.rule.horizon()).max().unwrap_or(0)).await?;
+    let life = history::of(
+        app,
+        from,
+        currency,
+        rules.iter().map(|it| it.rule.horizon()).max().unwrap_or(0),
+    )
+    .await?;
     let payee = app.registered(move |register| {
         // A share is for whoever gets the sum.
         let hold = Pot::of(&to).map(|pot| holds::of(register, &pot)).transpose()?.flatten();

@@ -1,11 +1,10 @@
 //! Each rule on real payments, and tried on the past.
 
-use super::{ASHA, SHOP, after, asks, at_a_bank, close, limit, mark, newest, now, set};
+use super::{ASHA, SHOP, after, asks, at_a_bank, close, limit, logged_in, mark, newest, now, set};
 use crate::client::Api;
 use crate::counter::customer;
 use crate::events::text;
 use crate::gateway::{balance, open, until};
-use hundi_people::Person;
 use serde_json::{Value, json};
 use std::sync::atomic::{AtomicU32, Ordering};
 
@@ -28,12 +27,6 @@ fn met(who: &Api, to: impl ToString, minor: u64, place: Value) -> Value {
 
 fn pays(who: &Api, to: impl ToString, minor: u64) -> Value {
     met(who, to, minor, Value::Null)
-}
-
-fn logged_in(people: &Api, phone: &Person) -> Api {
-    let (at, author) = (now(), phone.author.to_string());
-    let question = json!({ "author": author, "at": at, "signature": phone.inquire(people.base(), "login", at).to_string() });
-    people.with_token(text(&people.ok("/v1/logins/device", &question)["token"]))
 }
 
 #[tokio::test(flavor = "multi_thread")]

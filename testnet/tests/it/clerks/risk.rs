@@ -42,7 +42,7 @@ fn phone_and_desk_say_the_same_of_a_limit_and_a_reviewer_releases_what_waits() {
     keep(&meera, "desk-risk");
     asha.press("Back").unwrap();
     asha.press("until").unwrap();
-    asha.sees(then).unwrap();
+    asha.sees(&then.replace("Your limit", "Your next limit")).unwrap();
 
     follow(&meera, "Rules");
     meera.sees("More than 20 km from the shop").unwrap();

@@ -1,0 +1,138 @@
+// One's own vouchers: making one, showing it, and taking it back. They stay here for times without a network.
+
+import { html, useEffect, useMemo, useState } from "/page/vendor/preact.js";
+import { Code, Copy, Problem, Scanner } from "/page/codes.js";
+import { ask } from "/page/device.js";
+import { unlock } from "/page/lock.js";
+import { newKey } from "/page/once.js";
+import { atCounter } from "/page/online.js";
+import { Back, Bar, Dock, Icon, Sum } from "/page/parts.js";
+import { bankNow, called } from "/page/payment.js";
+import { payFromPurse } from "/page/purse.js";
+import { Slip } from "/page/slip.js";
+import { ClaimRow, lastMoment, refusal } from "/page/taken.js";
+import { money, readSum, say, sign, span } from "/page/words.js";
+
+const KEPT = "vouchers";
+/** Days for which one can be made. */
+const DAYS = [1, 7, 30];
+/** So many of those that were taken are listed: the bank has all. */
+const LISTED = 200;
+
+/** The open ones as the bank has last told them; a bound one with the shop that it was `signed` over to. */
+const kept = () => JSON.parse(localStorage.getItem(KEPT) ?? "[]");
+const others = ({ sheet }) => kept().filter((it) => it.sheet !== sheet);
+
+/** What is signed is never forgotten for as long as the voucher is open: a second signature is a proof of fraud. */
+function keep(sheets) {
+  const before = kept();
+  const open = sheets.filter((it) => it.state === "open" && it.vouchers).map((it) => ({ signed: before.find(({ sheet }) => sheet === it.sheet)?.signed, ...it }));
+  try {
+    localStorage.setItem(KEPT, JSON.stringify(open));
+  } catch {
+    throw new Error(say("device-full"));
+  }
+  return open;
+}
+
+export const forgetVouchers = () => localStorage.removeItem(KEPT);
+
+export function Vouchers({ own, balance, claims, go }) {
+  const [sheets, setSheets] = useState(kept);
+  const [problem, setProblem] = useState("");
+  useEffect(() => { if (own.online) atCounter("/v1/vouchers").then((said) => setSheets(keep(said.sheets))).catch(() => {}); }, [own.online]);
+  const show = (sheet) => unlock(sheet.each_minor).then(() => go("Voucher", { sheet }), ({ message }) => setProblem(message));
+  const row = (it) => html`<button class="leads" onClick=${() => show(it)}><b>${money(it.each_minor, it.currency)}</b>
+    <span class="soft small">${it.signed ? say("to", it.signed) : say("voucher-until", { time: lastMoment(it.until) })}</span><${Icon} name="next" /></button>`;
+  const [open, taken] = [sheets.filter((it) => it.until > bankNow(own)), claims.filter((it) => it.is_own)];
+  return html`<section class="screen"><${Bar} title=${say("vouchers")} />
+    <div class="body grows"><${Problem} text=${problem} /><p>${say("vouchers-why")}</p>
+      ${open.length > 0 && html`<div><h2>${say("vouchers-own")}</h2>${open.map(row)}</div>`}
+      <div class="links"><button class="text" onClick=${() => go("Collect")}>${say("voucher-scan")}</button><button class="text" onClick=${() => go("ShortCode")}>${say("short-type")}</button></div>
+      ${taken.length > 0 && html`<div><h2>${say("vouchers-taken")}</h2>${taken.slice(0, LISTED).map((it) => html`<${ClaimRow} claim=${it} currency=${balance.currency} go=${go} />`)}</div>`}</div>
+    <${Dock}><${Back} go=${go} /><button class="do" onClick=${() => go("NewVoucher")}>${say("voucher-make")}</button></${Dock}></section>`;
+}
+
+export function NewVoucher({ balance: { currency }, account, go }) {
+  const [{ sum, days, isBound }, setForm] = useState({ sum: "", days: DAYS[0], isBound: false });
+  const [{ isBusy, problem }, setState] = useState({});
+  const change = (part) => setForm({ sum, days, isBound, ...part });
+  // Whoever presses again after no answer gets the same voucher.
+  const key = useMemo(newKey, [sum, days, isBound]);
+  const make = async () => {
+    setState({ isBusy: true });
+    try {
+      const [minor, { author }] = [readSum(sum, currency), account.devices.find((it) => it.is_this)];
+      await unlock(minor);
+      const order = { from: account.account, amount_minor: minor, expires_s: days * 86_400, bound_to: isBound ? author : undefined };
+      const sheet = await payFromPurse(order, (order) => atCounter("/v1/vouchers", order, key));
+      keep([sheet, ...others(sheet)]);
+      sheet.vouchers ? go("Voucher", { sheet }) : go("Vouchers");
+    } catch (refused) {
+      setState({ problem: refused.status === 0 ? say("voucher-silent") : refusal(refused) });
+    }
+  };
+  const choice = (it) => html`<label class="tick"><input type="radio" name="days" checked=${days === it} onChange=${() => change({ days: it })} />${it === 1 ? say("voucher-day") : span(it)}</label>`;
+  return html`<section class="screen"><${Bar} title=${say("voucher-make")} />
+    <div class="body grows"><label>${say("how-much", { currency: sign(currency) })}<input class="large" inputmode="decimal" value=${sum} onInput=${(it) => change({ sum: it.target.value })} /></label>
+      <${Problem} text=${problem || (!account && say("voucher-away"))} />
+      <fieldset><legend>${say("voucher-life")}</legend>${DAYS.map(choice)}</fieldset>
+      <label class="tick"><input type="checkbox" checked=${isBound} onChange=${(it) => change({ isBound: it.target.checked })} />${say("voucher-bind")}</label>
+      <p class="soft small">${say(isBound ? "voucher-bound-why" : "voucher-paper-why")} ${say("voucher-returns")}</p></div>
+    <${Dock}><${Back} go=${go} to="Vouchers" /><button class="do sign" disabled=${isBusy || !account} onClick=${make}>${say("voucher-do")}</button></${Dock}></section>`;
+}
+
+/** A bound voucher is signed over to the shop whose code is scanned. */
+function SignOver({ sheet, own, go }) {
+  const [shop, setShop] = useState(null);
+  const [problem, setProblem] = useState("");
+  const read = async (uri) => {
+    const asked = await ask("/v1/requests/read", { uri });
+    if (asked.is_own) throw new Error(say("refused-own"));
+    setShop(asked);
+    return true;
+  };
+  const signOver = async () => {
+    try {
+      if (sheet.until <= bankNow(own)) throw new Error(say("refused-voucher-over"));
+      const { code } = await ask("/v1/vouchers/sign", { text: sheet.vouchers[0].code, payee: shop.payee });
+      // Another window may have signed it meanwhile.
+      const signed = kept().find((it) => it.sheet === sheet.sheet)?.signed ?? { code, name: called(shop) };
+      go("Voucher", { sheet: keep([{ ...sheet, signed }, ...others(sheet)])[0] });
+    } catch ({ message }) {
+      setProblem(message);
+    }
+  };
+  const back = html`<${Back} go=${go} to="Vouchers" />`;
+  const sum = money(sheet.each_minor, sheet.currency);
+  if (!shop) return html`<section class="screen"><${Bar} title=${say("voucher-shop", { sum })} /><${Scanner} read=${read} begin=${say("scan")}>${back}</${Scanner}></section>`;
+  return html`<section class="screen"><${Bar} title=${say("pay-it")} />
+    <${Slip} name=${called(shop)} checked=${shop.name && say("name-checked")}><${Sum} text=${sum} /><p>${say("voucher-sign-why")}</p><${Problem} text=${problem} /></${Slip}>
+    <${Dock}>${back}<button class="do sign" onClick=${signOver}>${say("voucher-sign")}</button></${Dock}></section>`;
+}
+
+export function Voucher({ sheet, own, go }) {
+  const [problem, setProblem] = useState("");
+  const [{ number, code, short_code: short }] = sheet.vouchers;
+  if (sheet.bound_to && !sheet.signed) return html`<${SignOver} sheet=${sheet} own=${own} go=${go} />`;
+  const stop = async () => {
+    if (!confirm(say("voucher-stop-sure"))) return;
+    try {
+      const { redeemed } = await atCounter(`/v1/vouchers/${sheet.sheet}/stop`, {});
+      keep(others(sheet));
+      redeemed > 0 ? setProblem(say("voucher-was-used")) : go("Vouchers");
+    } catch (refused) {
+      setProblem(refusal(refused));
+    }
+  };
+  const text = sheet.signed?.code ?? code;
+  const message = `${money(sheet.each_minor, sheet.currency)}, ${say("voucher-until", { time: lastMoment(sheet.until) })}\n${text}`;
+  return html`<section class="screen voucher"><${Bar} title=${say("voucher-number", { number })} />
+    <div class="middle"><div class="bill"><div class="stub"><${Sum} minor=${sheet.each_minor} currency=${sheet.currency} />
+          <p class="small">${sheet.signed ? say("to", sheet.signed) : own.bank} · ${say("voucher-until", { time: lastMoment(sheet.until) })}</p></div>
+        <${Code} text=${text} name=${say("voucher-number", { number })} />${short && html`<p class="lead"><code>${short}</code></p>`}</div>
+      <p class="small">${say(sheet.signed ? "voucher-show" : "voucher-cash")}</p><${Problem} text=${problem} />
+      <div class="links"><${Copy} text=${message} label=${say("copy-text")} />${short && html`<button class="text" onClick=${() => print()}>${say("print")}</button>
+        <button class="text" onClick=${stop}>${say("voucher-stop")}</button>`}</div></div>
+    <${Dock}><${Back} kind="do" go=${go} to="Vouchers" text=${say("done")} /></${Dock}></section>`;
+}

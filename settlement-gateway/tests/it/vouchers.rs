@@ -1,0 +1,232 @@
+//! Vouchers at the bank: sheets, claims of shops, short codes, and those that customers make.
+
+use crate::client::Api;
+use crate::counter::customer;
+use crate::desk::{agree, deed, member};
+use crate::events::{all, text};
+use crate::gateway::{balance, open, until};
+use crate::risk::{at_a_bank, now};
+use hundi_ledger::id::NetworkId;
+use hundi_ledger::voucher::{Claim, Code, key_of};
+use hundi_people::Person;
+use serde_json::{Value, json};
+
+fn read(bank: &Api, code: &Value) -> (NetworkId, Code) {
+    let network = text(&bank.read("/v1/status")["network"]).parse().unwrap();
+    (network, Code::read(&network, text(code)).unwrap())
+}
+
+/// What a shop makes of a paper.
+fn claim(bank: &Api, voucher: &Value, shop: &Person) -> String {
+    let (network, Code::Paper(voucher, secret)) = read(bank, &voucher["code"]) else {
+        panic!("{voucher}")
+    };
+    Code::Claim(Claim::sign(&network, voucher, shop.author, &key_of(&secret))).text()
+}
+
+/// Has a phone hand in claims, and returns the bank's word on each.
+fn hand_in(bank: &Api, people: &Api, phone: &Person, claims: &[String]) -> Vec<&'static str> {
+    let (about, at) = (claims.join(" "), now());
+    let signature = phone.inquire(people.base(), &about, at).to_string();
+    let question = json!({ "author": phone.author.to_string(), "at": at, "about": about, "signature": signature });
+    let answers = people.ok("/v1/account/vouchers", &question);
+    let word = |code| read(bank, code).1.about().unwrap().3.unwrap().word();
+    answers["codes"].as_array().unwrap().iter().map(word).collect()
+}
+
+/// Issues and prints a sheet. Returns its path and its vouchers.
+fn sheet(bank: &Api, account: &str, count: u16) -> (String, Vec<Value>) {
+    let issued = bank
+        .ok("/v1/vouchers", &json!({ "account": account, "count": count, "each_minor": 10_000 }));
+    let path = format!("/v1/vouchers/{}", issued["sheet"]);
+    let printed = bank.ok(&format!("{path}/print"), &json!({}));
+    (path, printed["vouchers"].as_array().unwrap().clone())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn of_two_who_hand_in_at_once_one_is_paid_and_both_are_told() {
+    at_a_bank(|bank, people| {
+        let (_, from) = customer(bank, &people, "Relief", "+91 98765 43210", 100_000);
+        let shops = [("Ravi", 11), ("Meena", 12)].map(|(name, seed)| open(bank, name, seed, 1, 1));
+        let (path, vouchers) = sheet(bank, &from, 10);
+        let told = std::thread::scope(|scope| {
+            let (people, vouchers) = (&people, &vouchers);
+            let each = shops.each_ref().map(|(shop, _)| {
+                let claims: Vec<_> = vouchers[..8].iter().map(|it| claim(bank, it, shop)).collect();
+                scope.spawn(move || hand_in(bank, people, shop, &claims))
+            });
+            each.map(|it| it.join().unwrap())
+        });
+        for ((shop, account), told) in shops.iter().zip(&told) {
+            let won = told[..8].iter().filter(|it| **it != "taken").count();
+            assert_eq!(balance(bank, account), won as u64 * 10_000, "{told:?}");
+            assert_eq!(hand_in(bank, &people, shop, &[]), vec!["again"; won]);
+        }
+        let shown = bank.read(&path);
+        assert_eq!([&shown["redeemed"], &shown["vouchers"][0]["code"]], [&json!(8), &Value::Null]);
+        assert_ne!(
+            shown["vouchers"][0]["redeemed"]["name"],
+            shown["vouchers"][0]["again"][0]["name"]
+        );
+        assert_eq!(
+            all(bank, "0", 500).iter().filter(|it| it["type"] == "voucher.again").count(),
+            8
+        );
+
+        // A courier pays the shop and not herself, as often as she brings it.
+        let ([(ravi, his), (meena, _)], before) = (&shops, balance(bank, &shops[0].1));
+        let carried = [claim(bank, &vouchers[8], ravi), "VOUCHER:NONE".to_owned()];
+        assert_eq!([0, 1].map(|_| hand_in(bank, &people, meena, &carried)[0]), ["paid"; 2]);
+        assert_eq!(bank.read("/v1/vouchers")["sheets"][0]["redeemed"], 9);
+
+        let stopped = bank.ok(&format!("{path}/stop"), &json!({}));
+        assert_eq!(
+            [&stopped["state"], &stopped["returned_minor"]],
+            [&json!("stopped"), &json!(10_000)]
+        );
+        assert_eq!(hand_in(bank, &people, ravi, &[claim(bank, &vouchers[9], ravi)])[0], "stopped");
+        assert_eq!([balance(bank, his), balance(bank, &from)], [before + 10_000, 10_000]);
+        assert_eq!(bank.read("/v1/holds")["holds"], json!([]));
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_large_sheet_takes_two_and_only_who_has_issued_it_prints_it() {
+    at_a_bank(|bank, people| {
+        let (_, from) = customer(bank, &people, "Relief", "+91 98765 43210", 2_000_000);
+        let [meera, sunil] = ["meera", "sunil"].map(|login| member(bank, login, "reviewer"));
+        let asked = deed(&meera, "/v1/vouchers", json!({ "account": from, "count": 150, "each_minor": 10_000 }), "Relief");
+        assert_eq!(asked["state"], "waits");
+        let done = agree(&sunil, &asked).1;
+        assert!(done["state"] == "done" && !done.to_string().contains("VOUCHER"), "{done}");
+        let print = format!("/v1/vouchers/{}/print", done["answer"]["sheet"]);
+        assert_eq!(sunil.post(&print, &json!({})).0, 403);
+        assert!(text(&meera.ok(&print, &json!({ "pdf": "hi" }))["pdf"]).starts_with("JVBERi"));
+        for (count, last_day, status) in [(51, Value::Null, 409), (0, Value::Null, 400), (1, json!("2020-01-01"), 400)] {
+            let body = json!({ "account": from, "count": count, "each_minor": 10_000, "last_day": last_day });
+            assert_eq!(bank.post("/v1/vouchers", &body).0, status, "{body}");
+        }
+        let sheets = bank.read(&format!("/v1/vouchers?account={from}"))["sheets"].clone();
+        assert_eq!((sheets.as_array().unwrap().len(), balance(bank, &from)), (1, 500_000));
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_short_code_pays_once_and_is_not_guessed() {
+    at_a_bank(|bank, people| {
+        let (_, from) = customer(bank, &people, "Relief", "+91 98765 43210", 30_000);
+        let (asha, hers) = customer(bank, &people, "Asha", "+91 98765 43211", 0);
+        let (_, vouchers) = sheet(bank, &from, 3);
+        let short = |at: usize| text(&vouchers[at]["short_code"]);
+        let take = |code: &str| asha.post("/v1/vouchers/take", &json!({ "code": code })).1;
+        assert_eq!(take(&short(0).to_lowercase().replace('-', " "))["amount_minor"], 10_000);
+        assert_eq!(take(short(0))["code"], "voucher-had");
+        let at_desk = |code: &Value, account: &str| {
+            bank.post("/v1/vouchers/take", &json!({ "code": code, "account": account }))
+        };
+        assert_eq!(at_desk(&vouchers[0]["short_code"], &from).1["code"], "voucher-taken");
+        assert_eq!(at_desk(&vouchers[1]["short_code"], &hers).0, 200);
+
+        let wrong = format!("{}000000", &short(2)[..7]);
+        assert_eq!(
+            [0; 5].map(|_| take(&wrong)["code"].clone()),
+            [0; 5].map(|_| json!("no-voucher"))
+        );
+        assert_eq!(take(short(2))["code"], "voucher-locked");
+        // An hour may begin meanwhile.
+        assert!((0..21).any(|_| take("0000-0000-0000")["code"] == "many-codes"));
+        assert_eq!((at_desk(&vouchers[2]["code"], &hers).0, balance(bank, &hers)), (200, 30_000));
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_customer_has_five_small_ones_and_what_nobody_redeems_returns() {
+    at_a_bank(|bank, people| {
+        let (asha, hers) = customer(bank, &people, "Asha", "+91 98765 43210", 200_000);
+        let (ravi, _) = customer(bank, &people, "Ravi", "+91 98765 43211", 0);
+        let make = |key: &str, body: Value| asha.move_by(key, "/v1/vouchers", &body).1;
+        assert_eq!(
+            [499, 100_001].map(|it| make("0", json!({ "amount_minor": it }))["code"].clone()),
+            [0; 2].map(|_| json!("voucher-sum"))
+        );
+        let made =
+            ["a", "b", "c", "d", "e", "a"].map(|key| make(key, json!({ "amount_minor": 500 })));
+        assert_eq!((&made[0]["sheet"], balance(bank, &hers)), (&made[5]["sheet"], 197_500));
+        assert_eq!(made[0]["until"].as_u64(), made[0]["at"].as_u64().map(|it| it + 86_400));
+        assert_eq!(make("f", json!({ "amount_minor": 500 }))["code"], "many-vouchers");
+        assert!(asha.read("/v1/vouchers")["sheets"][4]["vouchers"][0]["code"].is_string());
+        let stop = format!("/v1/vouchers/{}/stop", made[0]["sheet"]);
+        assert_eq!(
+            (ravi.post(&stop, &json!({})).0, &ravi.read("/v1/vouchers")["sheets"]),
+            (404, &json!([]))
+        );
+        assert_eq!(asha.ok(&stop, &json!({}))["returned_minor"], 500);
+
+        // Nobody looks at it.
+        let brief = make("g", json!({ "amount_minor": 100_000, "expires_s": 2 }));
+        until(bank, &format!("/v1/accounts/{hers}"), |it| it["balance_minor"] == 198_000);
+        assert_eq!(bank.read(&format!("/v1/vouchers/{}", brief["sheet"]))["state"], "ended");
+        // A slow machine has ended it before it was signed.
+        if let Some(code) = brief["vouchers"][0]["code"].as_str() {
+            assert_eq!(
+                ravi.post("/v1/vouchers/take", &json!({ "code": code })).1["code"],
+                "voucher-late"
+            );
+        }
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_bound_voucher_is_worth_nothing_unsigned_and_a_second_signature_is_a_flag() {
+    at_a_bank(|bank, people| {
+        let [(asha, hers), (ravi, his), (meena, _)] = [("Asha", 10), ("Ravi", 11), ("Meena", 12)]
+            .map(|(name, seed)| open(bank, name, seed, 10_001, 1));
+        let wallet = crate::risk::logged_in(&people, &asha);
+        let make = |phone: &Person| {
+            wallet
+                .move_by(
+                    "a",
+                    "/v1/vouchers",
+                    &json!({ "amount_minor": 5_000, "bound_to": phone.author.to_string() }),
+                )
+                .1
+        };
+        assert_eq!(make(&ravi)["code"], "no-device");
+        let made = make(&asha);
+        let (code, path) =
+            (&made["vouchers"][0]["code"], format!("/v1/vouchers/{}", made["sheet"]));
+        assert_eq!(
+            bank.post("/v1/vouchers/take", &json!({ "code": code, "account": his })).1["code"],
+            "voucher-unfit"
+        );
+        assert_eq!(wallet.post(&format!("{path}/stop"), &json!({})).1["code"], "voucher-stays");
+        let (_, Code::Bound(voucher)) = read(bank, code) else { panic!("{made}") };
+        let signed = |by: &Person, shop: &Person| {
+            hand_in(
+                bank,
+                &people,
+                shop,
+                &[Code::Claim(by.sign_over(voucher.clone(), shop.author)).text()],
+            )
+        };
+        assert_eq!(signed(&meena, &meena), [""; 0]);
+        assert_eq!(
+            [signed(&asha, &ravi), signed(&asha, &meena)],
+            [vec!["paid"], vec!["taken", "again"]]
+        );
+        let shown = bank.read(&path)["vouchers"][0].clone();
+        assert!(
+            shown["redeemed"]["signed"].is_string() && shown["again"][0]["signed"].is_string(),
+            "{shown}"
+        );
+        assert_eq!(
+            (&bank.read("/v1/reviews")["reviews"][0]["account"], balance(bank, &his)),
+            (&json!(hers), 15_000)
+        );
+    })
+    .await;
+}

@@ -1,0 +1,264 @@
+//! Vouchers in shops without a network, and in a customer's wallet.
+
+use super::village::{BOXES, Street};
+use super::{ask, copied, keep, keeps_page, paste};
+use crate::accessible::Judge;
+use crate::clerks::{clerk, follow};
+use hundi_ledger::money::Amount;
+use hundi_ledger::voucher::Code;
+use hundi_testnet::browser::{Driver, Window};
+use hundi_testnet::counter::{Counter, PHONE};
+use hundi_testnet::road::Road;
+use hundi_testnet::town::paths::Binaries;
+use hundi_testnet::town::process::run_json;
+use hundi_testnet::village::VillageBox;
+use serde_json::{Value, json};
+use std::time::Instant;
+
+const FIRST: &str = "The bank pays whoever hands it in first.";
+
+fn vouchers(phone: &Window<'_>) {
+    phone.sees("Pay somebody").unwrap();
+    phone.run("document.querySelector('.purse').click()").unwrap();
+    phone.sees("Vouchers").unwrap();
+    phone.run("[...document.querySelectorAll('.leads')].at(-1).click()").unwrap();
+    phone.sees("money as a code").unwrap();
+}
+
+fn scan(shop: &Window<'_>, button: &str, code: &str, said: &str) {
+    shop.press(button).unwrap();
+    shop.until(
+        || Ok(!shop.run("return document.querySelector('textarea')")?.is_null()),
+        "a scanner",
+    )
+    .unwrap();
+    paste(shop, code);
+    shop.sees(said).unwrap();
+}
+
+fn balance(bank: &Counter, name: &str) -> u64 {
+    let all: Value = bank.client().get("/v1/accounts").unwrap();
+    let found = all["accounts"].as_array().unwrap().iter().find(|it| it["name"] == name).unwrap();
+    found["balance_minor"].as_u64().unwrap() + found["reserved_minor"].as_u64().unwrap()
+}
+
+#[test]
+fn fifty_are_printed_and_redeemed_in_three_shops_without_a_network() {
+    Street::play("vouchers", |street| {
+        let (bank, driver, judge) =
+            (Counter::open().unwrap(), Driver::alone().unwrap(), Judge::new());
+        let post = |path: &str, body: Value| -> Value { bank.client().post(path, &body).unwrap() };
+        let seen = |window: &Window<'_>, text: &str, name: &str| {
+            window.sees(text).unwrap();
+            keep(window, name);
+            judge.look(window, name);
+        };
+        let home = street.at_box(|| VillageBox::start(&bank, BOXES[0], &[]));
+        let (names, roads) = (
+            ["Ravi's Tea", "Asha", "Meena"],
+            [0; 3].map(|_| Road::new(bank.people().unwrap()).unwrap()),
+        );
+        let shops = [0, 1, 2].map(|at| {
+            let phone = driver.open_by(PHONE, &roads[at]).unwrap();
+            bank.invite(&phone, names[at]).unwrap();
+            bank.join(&phone, |_| ()).unwrap();
+            keeps_page(&phone);
+            phone
+        });
+        let ([ravi, asha, meena], before) = (&shops, names.map(|it| balance(&bank, it)));
+        let relief =
+            post("/v1/accounts", json!({ "name": "Relief", "currency": "INR" }))["account"].clone();
+        let relief = relief.as_str().unwrap();
+        post(&format!("/v1/accounts/{relief}/fund"), json!({ "amount_minor": 500_000 }));
+        let (gateway, file) = (Binaries::find().unwrap().gateway, bank.dir().join("sheet.pdf"));
+        let issue = [
+            "voucher",
+            "issue",
+            relief,
+            "--count",
+            "50",
+            "--each",
+            "100",
+            "--print",
+            file.to_str().unwrap(),
+        ];
+        let issued: Value = run_json(&gateway, &bank.dir().join("bank"), &issue).unwrap();
+        assert!(std::fs::read(&file).unwrap().starts_with(b"%PDF"));
+        let printed = post(&format!("/v1/vouchers/{}/print", issued["sheet"]), json!({}));
+        let code = |at: usize| printed["vouchers"][at]["code"].as_str().unwrap();
+        roads.iter().for_each(Road::close);
+
+        // Somebody makes it ten times as much.
+        let network = bank.client().get::<Value>("/v1/status").unwrap()["network"]
+            .as_str()
+            .unwrap()
+            .parse()
+            .unwrap();
+        let Ok(Code::Paper(voucher, secret)) = Code::read(&network, code(0)) else { panic!() };
+        let more = hundi_ledger::voucher::Voucher {
+            amount: Amount::new(100_000).unwrap(),
+            ..(*voucher).clone()
+        };
+        let forged =
+            hundi_ledger::record::sign(&network, more, &hundi_ledger::voucher::key_of(&secret))
+                .unwrap()
+                .into_inner();
+        scan(
+            ravi,
+            "Pay somebody",
+            &Code::Paper(forged, secret).text(),
+            "its sum or date was changed",
+        );
+        ravi.press("Back").unwrap();
+
+        // The first one goes to Ravi and to Asha, the last one to nobody.
+        let mut took = Vec::new();
+        for (shop, theirs) in shops.iter().zip([
+            Vec::from_iter(0..17),
+            [0].into_iter().chain(17..33).collect(),
+            Vec::from_iter(33..49),
+        ]) {
+            for (count, at) in theirs.into_iter().enumerate() {
+                let begun = Instant::now();
+                scan(
+                    shop,
+                    if count == 0 { "Pay somebody" } else { "Scan another" },
+                    code(at),
+                    FIRST,
+                );
+                took.push(begun.elapsed());
+            }
+        }
+        took.sort_unstable();
+        println!(
+            "a voucher is taken in {:?}, the slowest in {:?}",
+            took[took.len() / 2],
+            took.last()
+        );
+        seen(ravi, FIRST, "voucher-taken");
+        scan(ravi, "Scan another", code(3), "It is no new money");
+        shops.iter().for_each(|it| it.press("Done").unwrap());
+        ravi.run("location.reload()").unwrap();
+        seen(ravi, "Vouchers of ₹1,700 have to reach your bank", "vouchers-wait");
+        let are_paid = |shop: &Window<'_>, count| {
+            vouchers(shop);
+            shop.until(|| Ok(shop.text()?.matches("●●●").count() == count), "the bank's answers")
+                .unwrap();
+        };
+        roads[0].reopen();
+        are_paid(ravi, 17);
+
+        // Asha never has a network. Meena finds hers at the box, and brings the answers back.
+        for (at, shop) in [(1, asha), (2, meena)] {
+            shop.answers("local-network", true).unwrap();
+            shop.go(&format!("http://{}/?box={}", roads[at].to, home.name)).unwrap();
+            shop.press("Use the box").unwrap();
+            shop.sees("The box is in reach").unwrap();
+        }
+        meena.run("document.querySelector('input[type=checkbox]').click()").unwrap();
+        let held = "return new Promise((done) => { indexedDB.open('vouchers').onsuccess = ({ target }) => { \
+                    target.result.transaction('claims').objectStore('claims').count().onsuccess = (it) => done(it.target.result) } })";
+        meena.until(|| Ok(meena.run(held)? == 33), "Asha's claims beside her own").unwrap();
+        roads[2].reopen();
+        [asha, meena].iter().for_each(|it| it.press("Back").unwrap());
+        asha.sees("A voucher of ₹100 was not paid").unwrap();
+        asha.press("Look").unwrap();
+        seen(asha, "Somebody else has handed this voucher in first", "voucher-second");
+        asha.press("Done").unwrap();
+        [asha, meena].iter().for_each(|it| are_paid(it, 16));
+        keep(asha, "vouchers-of-a-shop");
+        ravi.run("location.reload()").unwrap();
+        seen(ravi, "was handed in a second time. You keep the money", "voucher-again");
+
+        let meera = clerk(bank.client(), &driver, ("meera", "reviewer"), (1280, 800), false);
+        follow(&meera, "Vouchers");
+        follow(&meera, &issued["sheet"].to_string());
+        seen(&meera, "49 × ₹100", "desk-sheet");
+        let rows = meera.text().unwrap();
+        assert_eq!(
+            [names[0], names[1], names[2], "Not redeemed"].map(|it| rows.matches(it).count()),
+            [17, 17, 16, 1]
+        );
+        follow(&meera, "Stop the sheet");
+        meera.write("#field-why", "It was lost").unwrap();
+        meera.press("Stop it").unwrap();
+        meera.sees("The deed").unwrap();
+        assert_eq!(
+            [0, 1, 2].map(|at| balance(&bank, names[at]) - before[at]),
+            [170_000, 160_000, 160_000]
+        );
+        assert_eq!(balance(&bank, "Relief"), 10_000);
+    });
+}
+
+#[test]
+fn a_customer_makes_a_paper_and_a_bound_voucher_and_a_clerk_a_sheet() {
+    let (bank, driver, judge) = (Counter::open().unwrap(), Driver::start().unwrap(), Judge::new());
+    let [ravi, asha] = [("Ravi's Tea", false), ("Asha", true)]
+        .map(|(name, dark)| bank.welcome(&driver, name, dark).unwrap());
+    let seen = |window: &Window<'_>, text: &str, name: &str| {
+        window.sees(text).unwrap();
+        keep(window, name);
+        judge.look(window, name);
+    };
+    let (before, picture) = (balance(&bank, "Ravi's Tea"), bank.dir().join("code.png"));
+    let make = |sum: &str, is_bound: bool| {
+        asha.press("Make a voucher").unwrap();
+        asha.write("input.large", sum).unwrap();
+        if is_bound {
+            asha.run("document.querySelector('input[type=checkbox]').click()").unwrap();
+            seen(&asha, "A copy is worth nothing", "voucher-new");
+        }
+        asha.until(
+            || Ok(asha.run("return document.querySelector('.sign').disabled")? == false),
+            "the bank",
+        )
+        .unwrap();
+        asha.press("Make it").unwrap();
+    };
+    vouchers(&asha);
+    make("20", false);
+    seen(&asha, "Keep it like cash", "voucher-paper");
+    let short = asha.run("return document.querySelector('.bill code').innerText").unwrap();
+    let message = copied(&asha);
+    vouchers(&ravi);
+    ravi.press("Type a short code").unwrap();
+    ravi.write("input", short.as_str().unwrap()).unwrap();
+    ravi.press("Put it on my account").unwrap();
+    seen(&ravi, "The money is on your account", "voucher-short");
+    ravi.press("Done").unwrap();
+    scan(&ravi, "Pay somebody", &message, "Your account has got this voucher before");
+    ravi.press("Done").unwrap();
+
+    asha.press("Done").unwrap();
+    make("30", true);
+    asha.sees("scan the shop's code").unwrap();
+    ask(&ravi, "30", "", &picture);
+    asha.write("input[type=file]", picture.to_str().unwrap()).unwrap();
+    seen(&asha, "They get the whole voucher", "voucher-sign");
+    asha.press("Sign it over").unwrap();
+    seen(&asha, "The shop scans this code", "voucher-signed");
+    asha.picture(Some(".code"), &picture).unwrap();
+    asha.press("Done").unwrap();
+    seen(&asha, "to Ravi's Tea", "vouchers-own");
+    ravi.run("document.querySelector('.dock > :last-child').click()").unwrap();
+    ravi.write("input[type=file]", picture.to_str().unwrap()).unwrap();
+    seen(&ravi, "The money is on your account", "voucher-paid");
+
+    let meera = clerk(bank.client(), &driver, ("meera", "reviewer"), (1280, 800), false);
+    let all: Value = bank.client().get("/v1/accounts?search=Ravi").unwrap();
+    let account = all["accounts"][0]["account"].as_str().unwrap();
+    meera.run(&format!("location.hash = '#/customers/{account}/vouchers'")).unwrap();
+    meera.write("#field-code", short.as_str().unwrap()).unwrap();
+    meera.press("Take it").unwrap();
+    seen(&meera, "on this account already", "desk-vouchers");
+    follow(&meera, "Issue vouchers");
+    for (field, text) in [("count", "2"), ("each_minor", "5"), ("why", "Wages")] {
+        meera.write(&format!("#field-{field}"), text).unwrap();
+    }
+    keep(&meera, "desk-issue");
+    meera.press("Issue them").unwrap();
+    meera.press("Save the PDF").unwrap();
+    seen(&meera, "Print the file, then delete it", "desk-issued");
+    assert_eq!(balance(&bank, "Ravi's Tea"), before + 4_000);
+}
