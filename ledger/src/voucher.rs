@@ -24,7 +24,7 @@ pub const CLOCK_BEHIND_SECONDS_MAX: u32 = 15 * 60;
 /// Seconds after a voucher's end for which what is said about it is kept and carried.
 pub const KEPT_SECONDS: u32 = 14 * 24 * 3_600;
 
-const VOUCHER_BYTES: usize = 71 + SIGNATURE_BYTES;
+const VOUCHER_BYTES: usize = 69 + SIGNATURE_BYTES;
 const ANSWER_BYTES: usize = 54 + SIGNATURE_BYTES;
 const SECRET_BYTES: usize = 16;
 const CLAIMED_BYTES: usize = 34 + SIGNATURE_BYTES;

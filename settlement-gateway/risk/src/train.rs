@@ -260,12 +260,15 @@ mod tests {
 
     #[test]
     fn too_few_cases_teach_nothing() {
-        for mut few in [
-            Vec::new(),
-            cases(100),
-            cases(3_000).into_iter().map(|it| Case { at: 7, ..it }).collect(),
-        ] {
-            assert!(matches!(train(&mut few, &Card::usual()), Err(TrainError::TooFew { .. })));
+        let why = |mut cases: Vec<Case>| train(&mut cases, &Card::usual()).err();
+        let all = |change: fn(Case) -> Case| cases(3_000).into_iter().map(change).collect();
+        for few in [Vec::new(), cases(100)] {
+            assert!(matches!(why(few), Some(TrainError::TooFew { .. })));
         }
+        assert_eq!(why(all(|it| Case { at: 7, ..it })), Some(TrainError::OneDate));
+        assert_eq!(
+            why(all(|it| Case { is_loss: !it.is_loss, ..it })),
+            Some(TrainError::MostlyLosses)
+        );
     }
 }
