@@ -13,37 +13,41 @@ import { Slip } from "/page/slip.js";
 import { ClaimRow, lastMoment, refusal } from "/page/taken.js";
 import { money, readSum, say, sign, span } from "/page/words.js";
 
-const KEPT = "vouchers";
+const [KEPT, SIGNED] = ["vouchers", "vouchers-signed"];
 /** Days for which one can be made. */
 const DAYS = [1, 7, 30];
 /** So many of those that were taken are listed: the bank has all. */
 const LISTED = 200;
+/** So many signatures are remembered: five are open at a time. */
+const SIGNED_MAX = 200;
 
-/** The open ones as the bank has last told them; a bound one with the shop that it was `signed` over to. */
-const kept = () => JSON.parse(localStorage.getItem(KEPT) ?? "[]");
-const others = ({ sheet }) => kept().filter((it) => it.sheet !== sheet);
+const stored = (name) => JSON.parse(localStorage.getItem(name) ?? "[]");
 
-/** What is signed is never forgotten for as long as the voucher is open: a second signature is a proof of fraud. */
-function keep(sheets) {
-  const before = kept();
-  const open = sheets.filter((it) => it.state === "open" && it.vouchers).map((it) => ({ signed: before.find(({ sheet }) => sheet === it.sheet)?.signed, ...it }));
+function store(name, all) {
   try {
-    localStorage.setItem(KEPT, JSON.stringify(open));
+    localStorage.setItem(name, JSON.stringify(all));
   } catch {
     throw new Error(say("device-full"));
   }
-  return open;
 }
+
+/** The open ones as the bank has last told them. */
+const kept = () => stored(KEPT);
+const keep = (sheets) => store(KEPT, sheets.filter((it) => it.state === "open" && it.vouchers));
+const others = ({ sheet }) => kept().filter((it) => it.sheet !== sheet);
+
+/** The `code` that this phone has signed of a bound one, and the `name` of its shop. No list makes it forget: a second signature is fraud. */
+const signedOf = ({ sheet }) => stored(SIGNED).find((it) => it.sheet === sheet);
 
 export const forgetVouchers = () => localStorage.removeItem(KEPT);
 
 export function Vouchers({ own, balance, claims, go }) {
   const [sheets, setSheets] = useState(kept);
   const [problem, setProblem] = useState("");
-  useEffect(() => { if (own.online) atCounter("/v1/vouchers").then((said) => setSheets(keep(said.sheets))).catch(() => {}); }, [own.online]);
+  useEffect(() => { if (own.online) atCounter("/v1/vouchers").then((said) => keep(said.sheets)).then(() => setSheets(kept()), () => {}); }, [own.online]);
   const show = (sheet) => unlock(sheet.each_minor).then(() => go("Voucher", { sheet }), ({ message }) => setProblem(message));
   const row = (it) => html`<button class="leads" onClick=${() => show(it)}><b>${money(it.each_minor, it.currency)}</b>
-    <span class="soft small">${it.signed ? say("to", it.signed) : say("voucher-until", { time: lastMoment(it.until) })}</span><${Icon} name="next" /></button>`;
+    <span class="soft small">${signedOf(it) ? say("to", signedOf(it)) : say("voucher-until", { time: lastMoment(it.until) })}</span><${Icon} name="next" /></button>`;
   const [open, taken] = [sheets.filter((it) => it.until > bankNow(own)), claims.filter((it) => it.is_own)];
   return html`<section class="screen"><${Bar} title=${say("vouchers")} />
     <div class="body grows"><${Problem} text=${problem} /><p>${say("vouchers-why")}</p>
@@ -97,8 +101,8 @@ function SignOver({ sheet, own, go }) {
       if (sheet.until <= bankNow(own)) throw new Error(say("refused-voucher-over"));
       const { code } = await ask("/v1/vouchers/sign", { text: sheet.vouchers[0].code, payee: shop.payee });
       // Another window may have signed it meanwhile.
-      const signed = kept().find((it) => it.sheet === sheet.sheet)?.signed ?? { code, name: called(shop) };
-      go("Voucher", { sheet: keep([{ ...sheet, signed }, ...others(sheet)])[0] });
+      if (!signedOf(sheet)) store(SIGNED, [{ sheet: sheet.sheet, code, name: called(shop) }, ...stored(SIGNED)].slice(0, SIGNED_MAX));
+      go("Voucher", { sheet });
     } catch ({ message }) {
       setProblem(message);
     }
@@ -114,7 +118,8 @@ function SignOver({ sheet, own, go }) {
 export function Voucher({ sheet, own, go }) {
   const [problem, setProblem] = useState("");
   const [{ number, code, short_code: short }] = sheet.vouchers;
-  if (sheet.bound_to && !sheet.signed) return html`<${SignOver} sheet=${sheet} own=${own} go=${go} />`;
+  const signed = signedOf(sheet);
+  if (sheet.bound_to && !signed) return html`<${SignOver} sheet=${sheet} own=${own} go=${go} />`;
   const stop = async () => {
     if (!confirm(say("voucher-stop-sure"))) return;
     try {
@@ -125,13 +130,13 @@ export function Voucher({ sheet, own, go }) {
       setProblem(refusal(refused));
     }
   };
-  const text = sheet.signed?.code ?? code;
+  const text = signed?.code ?? code;
   const message = `${money(sheet.each_minor, sheet.currency)}, ${say("voucher-until", { time: lastMoment(sheet.until) })}\n${text}`;
   return html`<section class="screen voucher"><${Bar} title=${say("voucher-number", { number })} />
     <div class="middle"><div class="bill"><div class="stub"><${Sum} minor=${sheet.each_minor} currency=${sheet.currency} />
-          <p class="small">${sheet.signed ? say("to", sheet.signed) : own.bank} · ${say("voucher-until", { time: lastMoment(sheet.until) })}</p></div>
+          <p class="small">${signed ? say("to", signed) : own.bank} · ${say("voucher-until", { time: lastMoment(sheet.until) })}</p></div>
         <${Code} text=${text} name=${say("voucher-number", { number })} />${short && html`<p class="lead"><code>${short}</code></p>`}</div>
-      <p class="small">${say(sheet.signed ? "voucher-show" : "voucher-cash")}</p><${Problem} text=${problem} />
+      <p class="small">${say(signed ? "voucher-show" : "voucher-cash")}</p><${Problem} text=${problem} />
       <div class="links"><${Copy} text=${message} label=${say("copy-text")} />${short && html`<button class="text" onClick=${() => print()}>${say("print")}</button>
         <button class="text" onClick=${stop}>${say("voucher-stop")}</button>`}</div></div>
     <${Dock}><${Back} kind="do" go=${go} to="Vouchers" text=${say("done")} /></${Dock}></section>`;

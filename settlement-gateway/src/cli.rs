@@ -15,6 +15,7 @@ mod programs;
 mod rebuild;
 mod risk;
 mod run;
+mod sandbox;
 mod setup;
 mod staff;
 mod villages;
@@ -60,6 +61,8 @@ enum Command {
     Key(keys::KeyCommand),
     /// Run the gateway until interrupted.
     Run(run::RunArgs),
+    /// Run a bank to try, with demo customers, until interrupted. It leaves nothing behind.
+    Sandbox(sandbox::SandboxArgs),
     /// Customers' accounts.
     #[command(subcommand)]
     Account(accounts::AccountCommand),
@@ -180,6 +183,9 @@ pub(crate) fn execute(args: Args) -> Result<Report, Failure> {
         manual::write::<Args>(folder).map_err(Failure::lacks)?;
         return Ok(Report::new("", json!({ "folder": folder })));
     }
+    if let Command::Sandbox(args) = &args.command {
+        return sandbox::run(args);
+    }
     let json = args.json;
     let dir = match args.dir {
         Some(dir) => dir,
@@ -194,9 +200,11 @@ pub(crate) fn execute(args: Args) -> Result<Report, Failure> {
     };
     let home = Home::open(&dir)?;
     match command {
-        Command::Init(_) | Command::Root | Command::Key(_) | Command::Manual { .. } => {
-            Err(HomeError::AlreadyInitialised(dir).into())
-        }
+        Command::Init(_)
+        | Command::Root
+        | Command::Key(_)
+        | Command::Manual { .. }
+        | Command::Sandbox(_) => Err(HomeError::AlreadyInitialised(dir).into()),
         Command::Run(args) => run::run(home, args),
         Command::Events(args) => events::execute(&home, &args, json),
         Command::Migrate(args) => books::migrate(&home, args),
@@ -243,6 +251,7 @@ fn with_client(client: &Client, command: Command) -> Result<Report, Failure> {
         | Command::Root
         | Command::Key(_)
         | Command::Run(_)
+        | Command::Sandbox(_)
         | Command::Events(_)
         | Command::Migrate(_)
         | Command::Audit(_)

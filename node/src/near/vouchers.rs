@@ -114,9 +114,9 @@ impl Shelf {
         let is_wanted = |(_, whose): &Place, it: &Held| {
             if it.outcome.is_some() { Some(*whose) == payee } else { visit.carries }
         };
-        let mut wanted: Vec<&Held> =
-            held.iter().filter(|(place, it)| is_wanted(place, it)).map(|(_, it)| it).collect();
-        wanted.sort_by_key(|it| std::cmp::Reverse(it.until));
-        wanted.into_iter().take(AT_ONCE).map(|it| it.text.clone()).collect()
+        let mut wanted: Vec<_> = held.iter().filter(|(place, it)| is_wanted(place, it)).collect();
+        // What ends soonest cannot wait for the next courier.
+        wanted.sort_by_key(|(place, it)| (times.get(&place.1.bank.0) >= Some(&it.until), it.until));
+        wanted.into_iter().take(AT_ONCE).map(|(_, it)| it.text.clone()).collect()
     }
 }

@@ -105,7 +105,7 @@ impl Sources {
     }
 }
 
-fn typed_as(place: &str, key: &str, text: String) -> Given {
+pub(super) fn typed_as(place: &str, key: &str, text: String) -> Given {
     Given { place: place.to_owned(), key: key.to_owned(), text }
 }
 
@@ -196,7 +196,7 @@ async fn serve(home: Home, settings: Settings, told: Arc<Notify>) -> Result<Repo
     Ok(Report::new("", json!({ "stopped": true })))
 }
 
-fn build_failure(error: BuildError) -> Failure {
+pub(super) fn build_failure(error: BuildError) -> Failure {
     let exit = match &error {
         BuildError::Certificate(_) => EXIT_REFUSED,
         BuildError::Keys(error) if error.may_pass() => EXIT_LACKS,
@@ -211,7 +211,7 @@ fn build_failure(error: BuildError) -> Failure {
     Failure { error: error.into(), exit }
 }
 
-fn run_failure(error: RunError) -> Failure {
+pub(super) fn run_failure(error: RunError) -> Failure {
     match error {
         RunError::Unfinished(_) => Failure::refused(error),
         _ => Failure::lacks(error),

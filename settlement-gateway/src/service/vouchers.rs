@@ -165,7 +165,8 @@ async fn issue(call: Call, body: IssueSheet) -> Result<Told, Problem> {
         key: app.sealing.0,
         printed: None,
     };
-    let amount = sum(&new)?;
+    // A second request under the same reference finds the first one paid.
+    let (amount, _turn) = (sum(&new)?, app.counter.vouchers.lock().await);
     let sheet = prepare(&app, new).await?;
     let kind = OperationKind::Transfer { from: account, to: sheet.pot().account() };
     let operation =
@@ -229,7 +230,7 @@ async fn told(app: &Service, sheet: Sheet) -> Result<Told, Problem> {
     })
 }
 
-/// The newest of some sheets that were paid for, those first whose last day has not come.
+/// The newest of some sheets that were paid for, the open ones first.
 async fn all_told(
     app: &Service,
     mut sheets: Vec<Sheet>,
@@ -237,12 +238,19 @@ async fn all_told(
 ) -> Result<Vec<(Sheet, Told)>, Problem> {
     sheets.sort_by_key(|it| (it.until <= now(), Reverse(it.made)));
     let mut all = Vec::new();
-    for sheet in sheets.into_iter().take(most) {
+    for sheet in sheets
+        .into_iter()
+        .enumerate()
+        .take_while(|(at, it)| *at < most || it.until > now())
+        .map(|(_, it)| it)
+    {
         match told(app, sheet.clone()).await {
             Err(none) if none.is_missing() => {}
             told => all.push((sheet, told?)),
         }
     }
+    all.sort_by_key(|(_, it)| it.state != State::Open);
+    all.truncate(most);
     Ok(all)
 }
 
@@ -358,7 +366,7 @@ async fn stop_sheet(Call { app, at: number, .. }: Call) -> Result<Told, Problem>
 async fn print(Call { app, by, at: number, .. }: Call, body: PrintSheet) -> Result<Told, Problem> {
     let sheet = named(&app, &number).await?;
     let mut told = told(&app, sheet.clone()).await?;
-    if sheet.by.as_deref().is_none_or(|login| by.is_staff() && login != by.login()) {
+    if sheet.by.as_deref().is_none_or(|login| login != by.login()) {
         return Err(
             Problem::forbidden("only who has issued a sheet prints it").because("not-allowed")
         );

@@ -39,6 +39,7 @@ mod register;
 mod restores;
 mod risk;
 mod roles;
+mod sandbox;
 mod scrape;
 mod softhsm;
 mod stuck;

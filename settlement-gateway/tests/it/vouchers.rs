@@ -101,7 +101,7 @@ async fn a_large_sheet_takes_two_and_only_who_has_issued_it_prints_it() {
         let done = agree(&sunil, &asked).1;
         assert!(done["state"] == "done" && !done.to_string().contains("VOUCHER"), "{done}");
         let print = format!("/v1/vouchers/{}/print", done["answer"]["sheet"]);
-        assert_eq!(sunil.post(&print, &json!({})).0, 403);
+        assert_eq!([&sunil, bank].map(|it| it.post(&print, &json!({})).0), [403; 2]);
         assert!(text(&meera.ok(&print, &json!({ "pdf": "hi" }))["pdf"]).starts_with("JVBERi"));
         for (count, last_day, status) in [(51, Value::Null, 409), (0, Value::Null, 400), (1, json!("2020-01-01"), 400)] {
             let body = json!({ "account": from, "count": count, "each_minor": 10_000, "last_day": last_day });

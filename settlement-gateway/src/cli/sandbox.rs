@@ -1,0 +1,202 @@
+//! `sandbox`: a bank to try, with demo customers. It lives in a temporary directory, answers this machine alone, and reads no
+//! settings: it never touches a real bank's books.
+
+use super::run::{build_failure, run_failure, typed_as};
+use anyhow::{Context, anyhow};
+use clap::Args;
+use hundi_gateway::app;
+use hundi_gateway::config::settings::Settings;
+use hundi_gateway::keys::{self, Membership};
+use hundi_ledger::id::BankNumber;
+use hundi_node::command_line::{Failure, Report, tell};
+use hundi_node::home::Home;
+use serde_json::{Value, json};
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::sync::oneshot;
+
+const PASSWORD: &str = "password123";
+/// Each customer's login before `@demo.com`, name, tier and rupees. Shops begin with none.
+const CUSTOMERS: [(&str, &str, u8, u64); 6] = [
+    ("alice", "Alice", 3, 10_000),
+    ("bob", "Bob", 2, 5_000),
+    ("charlie", "Charlie", 1, 2_000),
+    ("shopkeeper", "General Store", 2, 0),
+    ("chai", "Chai Stall", 2, 0),
+    ("pharmacy", "Pharmacy", 2, 0),
+];
+/// What has happened before: who has paid whom how many rupees, how often, and what for.
+const HISTORY: [(usize, &str, u64, u64, &str); 5] = [
+    (0, "chai", 20, 8, "Chai"),
+    (0, "shopkeeper", 340, 3, "Rice and dal"),
+    (1, "chai", 15, 4, "Chai"),
+    (1, "pharmacy", 180, 1, "Tablets"),
+    (2, "shopkeeper", 95, 1, "Soap"),
+];
+
+#[derive(Debug, Args)]
+pub(crate) struct SandboxArgs {
+    /// Where customers reach it: an address of this machine alone. Port 0 takes a free one.
+    #[arg(long, value_name = "IP:PORT", default_value = "127.0.0.1:8000", value_parser = parse_loopback)]
+    people: SocketAddr,
+    /// The folder with the wallet's page [default: beside the program].
+    #[arg(long, env = "HUNDI_GATEWAY_PEOPLE_PAGE", value_name = "DIR")]
+    page: Option<PathBuf>,
+}
+
+fn parse_loopback(text: &str) -> Result<SocketAddr, &'static str> {
+    let address = text.replacen("localhost", "127.0.0.1", 1).parse::<SocketAddr>().ok();
+    address
+        .filter(|it| it.ip().is_loopback())
+        .ok_or("its passwords are public, so it takes a loopback address, as in 127.0.0.1:8000")
+}
+
+pub(super) fn run(args: &SandboxArgs) -> Result<Report, Failure> {
+    let runtime =
+        tokio::runtime::Builder::new_multi_thread().enable_all().build().map_err(Failure::lacks)?;
+    let dir =
+        tempfile::tempdir().context("cannot make a temporary directory").map_err(Failure::lacks)?;
+    let served = runtime.block_on(serve(args, dir.path().join("bank")));
+    // Nothing writes to the directory any more when that goes.
+    drop(runtime);
+    served.map(|()| {
+        Report::new("The sandbox is gone, with all its money.\n", json!({ "stopped": true }))
+    })
+}
+
+async fn serve(args: &SandboxArgs, dir: PathBuf) -> Result<(), Failure> {
+    // Also a terminal that is closed leaves nothing behind.
+    let [interrupt, terminate, hangup] =
+        [SignalKind::interrupt(), SignalKind::terminate(), SignalKind::hangup()]
+            .map(|it| signal(it).map_err(Failure::lacks));
+    let (mut interrupt, mut terminate, mut hangup) = (interrupt?, terminate?, hangup?);
+    let home = Home::create(&dir)?;
+    let membership = Membership::New {
+        network: "sandbox".to_owned(),
+        bank: "Sandbox Bank".to_owned(),
+        peers: Vec::new(),
+    };
+    keys::init(&home, BankNumber(1), membership).map_err(Failure::lacks)?;
+    let fixed = [
+        ("people", args.people.to_string()),
+        ("listen", "127.0.0.1:0".to_owned()),
+        ("mdns", "false".to_owned()),
+        ("profile", "demo".to_owned()),
+    ];
+    let given = fixed
+        .into_iter()
+        .chain(args.page.as_ref().map(|it| ("people_page", it.display().to_string())));
+    let settings = Settings::gather(
+        given.map(|(key, text)| typed_as("sandbox", key, text)).collect::<Vec<_>>(),
+    )
+    .map_err(Failure::usage)?;
+    let application = app::build(settings.config(home)).await.map_err(build_failure)?;
+    let bank = Door {
+        url: format!("http://{}", application.address()),
+        token: application.token().to_owned(),
+    };
+    let people = application.people().unwrap_or_default().to_owned();
+    let (failed, why) = oneshot::channel();
+    let filling = tokio::task::spawn_blocking(move || fill(&bank, &people, &dir).map(tell));
+    let until = async move {
+        tokio::select! {
+            Ok(Err(error)) = filling => drop(failed.send(error)),
+            _ = interrupt.recv() => {}
+            _ = terminate.recv() => {}
+            _ = hangup.recv() => {}
+        }
+    };
+    application.run(until).await.map_err(run_failure)?;
+    why.await
+        .map_or(Ok(()), |error| Err(Failure::lacks(error.context("the sandbox cannot be filled"))))
+}
+
+/// One of the gateway's addresses, and who asks there.
+struct Door {
+    url: String,
+    token: String,
+}
+
+impl Door {
+    fn post(&self, path: &str, key: &str, body: &Value) -> anyhow::Result<Value> {
+        let request = ureq::post(format!("{}{path}", self.url))
+            .config()
+            .proxy(None)
+            .http_status_as_error(false)
+            .build();
+        let request = request
+            .header("authorization", format!("Bearer {}", self.token))
+            .header("idempotency-key", key);
+        let mut answer = request.content_type("application/json").send(body.to_string())?;
+        let said: Value = serde_json::from_slice(&answer.body_mut().read_to_vec()?)?;
+        if answer.status().is_success() {
+            Ok(said)
+        } else {
+            Err(anyhow!("{path}: {}", said["detail"]))
+        }
+    }
+
+    /// Chooses the password by a link, and is logged in.
+    fn enter(url: &str, link: &Value) -> anyhow::Result<Self> {
+        let (_, secret) = text(&link["url"]).split_once("#set=").context("there is no link")?;
+        let door = Self { url: url.to_owned(), token: String::new() };
+        let login =
+            door.post("/v1/passwords", "", &json!({ "secret": secret, "password": PASSWORD }))?;
+        Ok(Self { token: text(&login["token"]).to_owned(), ..door })
+    }
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}
+
+/// Does what staff and customers would, by the routes that they have. Returns what to open and what to try.
+fn fill(bank: &Door, people: &str, dir: &Path) -> anyhow::Result<String> {
+    let post = |path: &str, body: Value| bank.post(path, "", &body);
+    let mut customers = Vec::new();
+    for (place, (login, name, tier, rupees)) in CUSTOMERS.into_iter().enumerate() {
+        let account =
+            text(&post("/v1/accounts", json!({ "name": name, "currency": "INR" }))?["account"])
+                .to_owned();
+        // Everybody has those rupees when the history is over.
+        let spent: u64 = HISTORY.iter().filter(|it| it.0 == place).map(|it| it.2 * it.3).sum();
+        match rupees + spent {
+            0 => post(&format!("/v1/accounts/{account}/check"), json!({}))?,
+            all => {
+                post(&format!("/v1/accounts/{account}/fund"), json!({ "amount_minor": all * 100 }))?
+            }
+        };
+        let holder = json!({ "account": account, "phone": format!("+91 99999 0000{}", place + 1), "email": format!("{login}@demo.com"), "tier": tier });
+        customers.push((login, Door::enter(people, &post("/v1/holders", holder)?)?, account));
+    }
+    let account = |login: &str| customers.iter().find(|it| it.0 == login).map(|it| &it.2);
+    for (payer, payee, rupees, times, memo) in HISTORY {
+        let body = json!({ "to": account(payee), "amount_minor": rupees * 100, "memo": memo });
+        (0..times).try_for_each(|time| {
+            customers[payer].1.post("/v1/payments", &format!("{payee} {time}"), &body).map(drop)
+        })?;
+    }
+    Door::enter(
+        &bank.url,
+        &post("/v1/staff", json!({ "login": "clerk", "name": "Clerk", "role": "reviewer" }))?,
+    )?;
+    let invite = |login| {
+        post(
+            "/v1/invitations",
+            json!({ "account": account(login), "by_score": true, "show_name": true }),
+        )
+    };
+    let (alice, chai, desk, dir) = (invite("alice")?, invite("chai")?, &bank.url, dir.display());
+    let (alice, chai) = (text(&alice["url"]), text(&chai["url"]));
+    Ok(format!(
+        "The sandbox is open. Its money is not real, and Ctrl-C removes all of it.\n\
+         Every password is {PASSWORD}.\n\n\
+         1. Pay online. Log in as alice@demo.com, and pay +91 99999 00005:\n   {people}/counter\n   \
+         Others at demo.com: bob, charlie, and the shops shopkeeper, chai, pharmacy.\n\n\
+         2. Find that payment at the desk. Log in as clerk:\n   {desk}/desk\n\n\
+         3. Pay with a wallet, within a limit that follows the score. Open each link\n   \
+         in a browser of its own, and type its six digits under Invitations:\n   Alice       {alice}\n   Chai Stall  {chai}\n\n\
+         4. Give commands in another terminal:\n   export HUNDI_GATEWAY_DIR={dir}\n   hundi-gateway account list"
+    ))
+}

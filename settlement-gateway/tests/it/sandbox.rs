@@ -1,0 +1,69 @@
+//! `sandbox`: a bank to try.
+
+use crate::client::Api;
+use crate::command_line::{connect, fails};
+use crate::events::text;
+use crate::gateway::audited;
+use rustix::process::{Pid, Signal, kill_process};
+use serde_json::json;
+use std::io::{BufRead, BufReader};
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+
+/// Ends it when a test fails.
+struct Sandbox(Child);
+
+impl Drop for Sandbox {
+    fn drop(&mut self) {
+        drop((self.0.kill(), self.0.wait()));
+    }
+}
+
+#[test]
+fn a_sandbox_has_its_demo_customers_and_leaves_nothing_behind() {
+    let [page, temporary] = [0; 2].map(|_| tempfile::tempdir().unwrap());
+    for name in ["index.html", "hundi.wasm", "keeper.js"] {
+        std::fs::write(page.path().join(name), "\"THE SET\"").unwrap();
+    }
+    fails(page.path(), &["sandbox", "--people", "192.0.2.1:8000"], 2, "loopback");
+    let mut command = Command::new(env!("CARGO_BIN_EXE_hundi-gateway"));
+    command.args(["sandbox", "--people", "localhost:0", "--page"]).arg(page.path());
+    // A real bank's settings are in this shell.
+    command.env("TMPDIR", temporary.path()).env("HUNDI_GATEWAY_STORE", "postgres://nobody@/none");
+    let mut sandbox =
+        Sandbox(command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap());
+    let mut lines = BufReader::new(sandbox.0.stderr.take().unwrap()).lines();
+    let said: Vec<String> =
+        lines.by_ref().map(Result::unwrap).take_while(|it| !it.contains("account list")).collect();
+    let people = said
+        .iter()
+        .find_map(|it| it.trim().strip_suffix("/counter"))
+        .unwrap_or_else(|| panic!("{said:?}"));
+    let bank = connect(Path::new(said.last().unwrap().split_once('=').unwrap().1));
+    let people = Api::new(people.to_owned(), String::new());
+    let logins = ["alice", "bob", "charlie", "shopkeeper", "chai", "pharmacy"].map(|name| {
+        let login = people.ok(
+            "/v1/logins",
+            &json!({ "phone": format!("{name}@demo.com"), "password": "password123" }),
+        );
+        people.with_token(text(&login["token"]))
+    });
+    let balances = logins
+        .each_ref()
+        .map(|it| it.read("/v1/accounts")["accounts"][0]["balance_minor"].as_u64().unwrap() / 100);
+    assert_eq!(balances, [10_000, 5_000, 2_000, 1_115, 220, 180]);
+    let paid = logins[0]
+        .move_by("a", "/v1/payments", &json!({ "to": "+91 99999 00005", "amount_minor": 100 }))
+        .1;
+    assert_eq!(paid["to_name"], "Chai Stall");
+    assert_eq!(
+        bank.read(&format!("/v1/accounts/{}/risk", text(&paid["from"])))["limit_minor"],
+        150_000
+    );
+    assert_eq!(said.iter().filter(|it| it.contains("#join=")).count(), 2);
+    bank.with_token("").ok("/v1/logins", &json!({ "login": "clerk", "password": "password123" }));
+    audited(&bank);
+    kill_process(Pid::from_child(&sandbox.0), Signal::HUP).unwrap();
+    assert!(sandbox.0.wait().unwrap().success());
+    assert_eq!(temporary.path().read_dir().unwrap().count(), 0);
+}
