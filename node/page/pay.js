@@ -13,7 +13,7 @@ import { bankNow, called, sureness, waitsForPayee } from "/page/payment.js";
 import { isFull, keep, ownName, people } from "/page/people.js";
 import { spendable } from "/page/purse.js";
 import { Slip } from "/page/slip.js";
-import { takeScanned } from "/page/taken.js";
+import { isShort, takeScanned } from "/page/taken.js";
 import { isBox, learn } from "/page/village.js";
 import { where } from "/page/where.js";
 import { clock, date, money, readSum, say, sign } from "/page/words.js";
@@ -25,7 +25,8 @@ export function Pay({ own, balance, go, scanned }) {
     if (isLogin(text) && !(isSeen && own)) throw new Error(say("laptop-link"));
     if (text.startsWith("WIFI:")) throw new Error(say("box-wifi-code"));
     if (isVoucher(text)) return takeScanned(text, { own, balance, go });
-    if (isLogin(text)) go("Laptop", { code: text.trim() });
+    if (own && isShort(text)) go("ShortCode", { typed: text.trim() });
+    else if (isLogin(text)) go("Laptop", { code: text.trim() });
     else if (isPayment(text)) go("Collect", { scanned: all, isPayer: true });
     else if (own && isInvitation(text)) go("Groups", { invitation: text });
     else if (own && isBox(text)) go("Village", { scanned: text });

@@ -14,10 +14,14 @@ export const lastMoment = (until) => `${day(until - 1)}, ${clock(until - 1)}`;
 /** Why the bank has not done something. */
 export const refusal = (refused) => (refused.status === 0 ? say("not-reached") : has(`counter-${refused.code}`) ? why(refused) : refused.message);
 
+/** A scanner that types says the same once more with its Enter key: that is no second voucher. */
+let taking = null;
+
 /** Takes what a scanner has read, and shows it. */
 export async function takeScanned(text, { own, balance, go }) {
   if (!own) throw new Error(say("voucher-phones"));
-  go("Taken", await take(text, balance.currency));
+  if (taking?.text !== text.trim()) taking = { text: text.trim(), done: take(text, balance.currency) };
+  go("Taken", await taking.done.finally(() => { taking = null; }));
   return true;
 }
 
@@ -41,19 +45,22 @@ export function Taken({ claims, id, again, balance, go }) {
   const stands = `${marks(claim)} ${say(`claim-${state}`)}`;
   return html`<section class="screen"><${Bar} title=${say("voucher-number", { number: claim.number })} />
     <div class="slip"><div class="lines" role="status">
-      <${Problem} text=${again && say("claim-before", { time: shortDay(claim.time) })} />
-      ${isPaid(claim) && !again ? html`<p class="lead checked"><${Icon} name="tick" />${say(`claim-${state}`)}</p>` : html`<${Yet}>${stands}</${Yet}>`}
+      ${isPaid(claim) && !again ? html`<p class="lead checked"><${Icon} name="tick" />${say(`claim-${state}`)}</p>` : html`<${Yet}>${again ? `✕ ${say("claim-had")}` : stands}</${Yet}>`}
       <${Sum} minor=${claim.amount_minor} currency=${balance.currency} kind=${isGone ? "gone" : ""} />
-      ${claim.outcome ? html`<p>${say(`claim-${state}-why`)}</p>` : html`<p class="checked"><${Icon} name="shield" />${say("claim-checked")}</p>
+      ${again ? html`<p class="lead">${say("claim-before", { time: shortDay(claim.time) })}</p>`
+        : claim.outcome ? html`<p>${say(`claim-${state}-why`)}</p>` : html`<p class="checked"><${Icon} name="shield" />${say("claim-checked")}</p>
         <p class="lead">${say("claim-first")}</p><p>${say(claim.is_bound ? "claim-bound" : "claim-paper")}</p>
         <p class="soft small">${say("claim-until", { time: lastMoment(claim.until) })}</p>`}</div></div>
     <${Dock}><button class="or" onClick=${() => go("Collect")}>${say("voucher-next")}</button>
       <button class="do" onClick=${() => (openSale() ? go("Ask", openSale()) : go("Home"))}>${say("done")}</button></${Dock}></section>`;
 }
 
+/** Whether a text is a short code as it is printed. */
+export const isShort = (text) => /^\s*\w{4}-\w{4}-\w{4}\s*$/.test(text);
+
 /** A short code, which only the bank can check. */
-export function ShortCode({ go }) {
-  const [code, setCode] = useState("");
+export function ShortCode({ typed = "", go }) {
+  const [code, setCode] = useState(typed);
   const [{ isBusy, problem, taken }, setState] = useState({});
   const send = () => {
     setState({ isBusy: true });

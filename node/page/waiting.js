@@ -41,7 +41,9 @@ function ofVouchers(claims, currency, go) {
   const look = (screen, parts) => html`<button class="or" onClick=${() => go(screen, parts)}>${say("look")}</button>`;
   const [news, open] = [claims.find(isNews), claims.filter((it) => it.is_own && !it.outcome)];
   const sum = (all) => money(all.reduce((sum, it) => sum + it.amount_minor, 0), currency);
-  if (news) return [html`<${Card} key="voucher" mark="!" text=${say(news.outcome === "again" ? "claim-news-again" : "claim-news", { sum: sum([news]) })}>${look("Taken", { id: news.id })}</${Card}>`];
+  const lost = claims.filter((it) => isNews(it) && it.outcome !== "again");
+  const text = () => (lost.length > 0 ? say(lost.length > 1 ? "claims-news" : "claim-news", { sum: sum(lost) }) : say("claim-news-again", { sum: sum([news]) }));
+  if (news) return [html`<${Card} key="voucher" mark="!" text=${text()}>${look("Taken", { id: (lost[0] ?? news).id })}</${Card}>`];
   if (open.length > 0) return [html`<${Card} key="voucher" mark="◔" text=${say("claims-wait", { sum: sum(open), time: lastMoment(Math.min(...open.map((it) => it.until))) })}>${look("Vouchers")}</${Card}>`];
   const carried = claims.findLast((it) => !it.is_own && !it.isLeft);
   return carried ? [html`<${Card} key="voucher" mark=${html`<${Icon} name="box" />`} text=${say(claims.some((it) => !it.outcome) ? "claims-carried" : "claims-answered")} />`] : [];

@@ -43,6 +43,8 @@ const SCREENS = {
 const MENU = ["today", "customers", "tills", "calls", "applications", "invitations", "limits", "vouchers", "reviews", "deeds", "journal", "books", "figures", "rules", "switches"];
 /** What `hundi history` and the phones show of a payment. */
 const PAYMENT = /^(?:\s*[0-9a-f]){64}$/i;
+/** What stands on a voucher. */
+const VOUCHER = /^\s*\d{8}-\d{1,3}\s*$/;
 
 function Menu({ me, here, tasks, isOpen, close }) {
   const names = [...MENU, ...({ reviewer: ["programs"], admin: ["programs", "staff"], auditor: ["programs", "staff"] }[me.role] ?? [])];
@@ -84,7 +86,7 @@ export function Desk({ me, left }) {
     addEventListener("keydown", look);
     return () => removeEventListener("keydown", look);
   }, []);
-  const seek = (text) => (PAYMENT.test(text) ? go(["payments", text.replace(/\s/g, "").toLowerCase()]) : go(["customers"], { search: text }));
+  const seek = (text) => (PAYMENT.test(text) ? go(["payments", text.replace(/\s/g, "").toLowerCase()]) : VOUCHER.test(text) ? go(["vouchers", text.trim()]) : go(["customers"], { search: text }));
   return html`<button class="skip" onClick=${() => document.querySelector("h1")?.focus()}>${say("skip")}</button>
     <header class="top">
       <button class="quiet opener" aria-expanded=${isOpen} aria-controls="menu" onClick=${() => setOpen(!isOpen)}>${say("menu")}</button>

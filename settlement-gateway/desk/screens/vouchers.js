@@ -68,7 +68,7 @@ export function PrintSheet({ sheet, by, state }) {
     setState({ isBusy: true });
     try {
       const bytes = Uint8Array.from(atob((await patient.ask(at(["vouchers", sheet, "print"]), { pdf })).pdf), (it) => it.charCodeAt(0));
-      Object.assign(document.createElement("a"), { href: URL.createObjectURL(new Blob([bytes], { type: "application/pdf" })), download: `vouchers-${sheet}.pdf` }).click();
+      Object.assign(document.createElement("a"), { href: URL.createObjectURL(new Blob([bytes], { type: "application/pdf" })), download: `vouchers-${sheet}-${pdf}.pdf` }).click();
       setState({ isSaved: true });
     } catch ({ message }) {
       setState({ problem: message });

@@ -132,7 +132,7 @@ fn moment(text: &str) -> Option<u64> {
 }
 
 /// Of two kinds of mark the last one is the decimal one. A comma alone groups digits, unless fewer than three follow it or semicolons
-/// stand between the cells.
+/// stand between the cells; there points before three digits group them.
 fn number(text: &str, between: u8) -> Option<u32> {
     let text: String = text.chars().filter(|it| !it.is_whitespace() && *it != '\'').collect();
     let is_decimal = |(before, after): (&str, &str)| {
@@ -140,7 +140,10 @@ fn number(text: &str, between: u8) -> Option<u32> {
             && !before.contains(',')
             && (after.len() != 3 || before.contains('.') || between == b';')
     };
-    let plain = match text.rsplit_once(',').is_some_and(is_decimal) {
+    let has_points = between == b';'
+        && !text.starts_with("0.")
+        && text.split('.').skip(1).all(|it| it.len() == 3);
+    let plain = match text.rsplit_once(',').map_or(has_points, is_decimal) {
         true => text.replace('.', "").replace(',', "."),
         false => text.replace(',', ""),
     };
@@ -158,6 +161,15 @@ fn is_yes(text: &str) -> Option<bool> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn points_group_digits_where_semicolons_part_the_cells() {
+        let read = [("1.234", b';'), ("1.234", b','), ("12.5", b';'), ("1.234.567,8", b';')];
+        assert_eq!(
+            read.map(|(text, between)| number(text, between)),
+            [1_234, 1, 12, 1_234_567].map(Some)
+        );
+    }
 
     #[test]
     fn a_table_is_read_as_people_save_it() {

@@ -63,8 +63,8 @@ pub(crate) enum VoucherCommand {
     },
     /// Stop a lost sheet: none of it is paid any more, and the rest returns.
     Stop {
-        /// Its number, or that of one of its vouchers.
-        #[arg(value_parser = parse_sheet)]
+        /// Its number.
+        #[arg(value_parser = parse_whole_sheet)]
         sheet: u32,
         #[command(flatten)]
         why: Why,
@@ -94,6 +94,16 @@ fn parse_sheet(text: &str) -> Result<u32, &'static str> {
     let digits: String =
         text.chars().map(plain_digit).filter(char::is_ascii_digit).take(8).collect();
     digits.parse().ok().filter(|_| digits.len() == 8).ok_or("a sheet's number has eight digits")
+}
+
+/// Whoever names one voucher may not mean all.
+fn parse_whole_sheet(text: &str) -> Result<u32, &'static str> {
+    if text.chars().map(plain_digit).filter(char::is_ascii_digit).count() > 8 {
+        return Err(
+            "only a whole sheet is stopped: give its eight digits, if you mean all its vouchers",
+        );
+    }
+    parse_sheet(text)
 }
 
 pub(super) fn execute(client: &Client, command: VoucherCommand) -> Result<Report, Failure> {
@@ -151,8 +161,9 @@ fn print(
     sheet: impl FnOnce() -> Result<u32, Failure>,
 ) -> Result<Sheet, Failure> {
     let new = |file: &Path| {
-        File::create_new(file)
-            .with_context(|| format!("{}: name a new file for each sheet", file.display()))
+        File::create_new(file).with_context(|| {
+            format!("{}: name a new file, in a folder that is there", file.display())
+        })
     };
     paper.print.as_deref().map(new).transpose().map_err(Failure::usage)?;
     let printed = sheet().and_then(|number| {

@@ -41,16 +41,16 @@ fn words(language: Language) -> [&'static str; 5] {
         Language::En => [
             "Voucher",
             "Last day: {}",
-            "At the bank, or by telephone",
-            "Like cash: let nobody scan or photograph it but whom you pay.",
-            "Shops: scan it, and believe your screen. It is paid once.",
+            "Or put it on an account with this code:",
+            "Like cash: hide both codes until you pay. Use it some days early.",
+            "For shops of this bank, once and whole. Shops: trust your screen.",
         ],
         Language::Hi => [
             "वाउचर",
             "आख़िरी दिन: {}",
-            "बैंक में, या फ़ोन पर",
-            "नक़द जैसा है: जिसे दें, उसके सिवा किसी को स्कैन या फ़ोटो न लेने दें।",
-            "दुकानदार: स्कैन करें और अपनी स्क्रीन को मानें। यह एक ही बार भुनता है।",
+            "या इस कोड से खाते में डलवाएँ:",
+            "नक़द जैसा है: देने तक दोनों कोड छिपाकर रखें। कुछ दिन पहले चला लें।",
+            "इस बैंक की दुकानों में, एक बार और पूरा। दुकानदार: अपनी स्क्रीन को मानें।",
         ],
     }
 }
@@ -71,7 +71,11 @@ pub fn write(sheet: &Sheet) -> Result<Vec<u8>, WriteError> {
     let said = [
         &one_line(&sheet.bank),
         title,
-        &format!("{sum} {}", sheet.currency),
+        &if sheet.currency == "INR" {
+            format!("₹{sum}")
+        } else {
+            format!("{sum} {}", sheet.currency)
+        },
         &put(last, &[&day]),
         short,
         holder,

@@ -1,7 +1,7 @@
 //! Vouchers in shops without a network, and in a customer's wallet.
 
 use super::village::{BOXES, Street};
-use super::{ask, copied, keep, keeps_page, paste};
+use super::{ask, copied, keep, keeps_page};
 use crate::accessible::Judge;
 use crate::clerks::{clerk, follow};
 use hundi_ledger::money::Amount;
@@ -32,7 +32,13 @@ fn scan(shop: &Window<'_>, button: &str, code: &str, said: &str) {
         "a scanner",
     )
     .unwrap();
-    paste(shop, code);
+    // As a scanner does that types it, and then Enter.
+    let typed = format!(
+        "const area = document.querySelector('textarea'); \
+         for (const end of ['', '\\n']) {{ area.value = {} + end; area.dispatchEvent(new Event('input', {{ bubbles: true }})) }}",
+        json!(code)
+    );
+    shop.run(&typed).unwrap();
     shop.sees(said).unwrap();
 }
 
