@@ -271,3 +271,19 @@ async fn a_switch_to_the_score_leaves_what_the_owner_has_wished() {
     })
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_flag_that_is_confirmed_waits_no_more_and_still_counts() {
+    at_a_bank(|bank, _| {
+        let (phone, account) = open(bank, "Asha", 11, 500_000, 100);
+        set(bank, &phone, None);
+        let flag = bank.ok(
+            &format!("/v1/accounts/{account}/flag"),
+            &json!({ "note": "Somebody else has it" }),
+        );
+        let id = text(&flag["id"]);
+        assert_eq!(bank.ok(&format!("/v1/reviews/{id}/confirm"), &json!({}))["state"], "confirmed");
+        assert_eq!((limit(bank, &phone), &bank.read("/v1/reviews")["reviews"]), (100, &json!([])));
+    })
+    .await;
+}
