@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # api.sh PROGRAMS SCHEMATHESIS: starts a bank and a device of its own on 127.0.0.1, and has schemathesis ask both, and the
-# bank's counter for customers, for whatever their descriptions (OpenAPI) allow and forbid. It fails if one breaks, answers otherwise than described, or
+# bank's counter and its door for payapp, for whatever their descriptions (OpenAPI) allow and forbid. It fails if one breaks, answers otherwise than described, or
 # takes what it should refuse. PROGRAMS is the folder with `hundi` and `hundi-gateway`. `test.sh --strict` runs it.
 set -euo pipefail
 
@@ -26,8 +26,10 @@ bank init --network api --bank 1 --name Bank >/dev/null
 mkdir page
 touch page/index.html page/hundi.wasm
 echo '"THE SET"' >page/keeper.js
-people=127.0.0.1:$(python3 -c 'import socket; it = socket.socket(); it.bind(("127.0.0.1", 0)); print(it.getsockname()[1])')
-printf 'people = "%s"\npeople_page = "%s"\n' "$people" "$PWD/page" >>bank/gateway.toml
+free() { python3 -c 'import socket; it = socket.socket(); it.bind(("127.0.0.1", 0)); print("%s:%d" % it.getsockname())'; }
+people=$(free)
+payapp=$(free)
+printf 'people = "%s"\npeople_page = "%s"\nearlier = ["payapp=%s"]\n' "$people" "$PWD/page" "$payapp" >>bank/gateway.toml
 device init --genesis bank/genesis --bank 1 >/dev/null
 "$programs/hundi-gateway" --dir bank "${alone[@]}" 2>bank.log &
 started+=($!)
@@ -65,7 +67,7 @@ def post(address, path, body, token=""):
     request = urllib.request.Request(f"http://{address}{path}", json.dumps(body).encode(), headers)
     return json.load(urllib.request.urlopen(request))
 bank, token = json.load(open(home / "api.json"))["address"], (home / "api.token").read_text().strip()
-holder = {"account": account, "phone": "+91 98765 43210", "tier": 1}
+holder = {"account": account, "phone": "+91 98765 43210", "email": "asha@example.org", "tier": 1}
 secret = post(bank, "/v1/holders", holder, token)["url"].split("#set=")[1]
 print(post(people, "/v1/passwords", {"secret": secret, "password": "correct horse battery"})["token"])
 END
@@ -74,7 +76,7 @@ END
 # Not asked: what looks for nodes, which would be at any address that chance makes up.
 # Nor what logs out whoever asks.
 ask() {
-    "$schemathesis" run "http://$1/v1/openapi.json" --header "Authorization: Bearer $2" \
+    "$schemathesis" run "http://$1${3-/v1}/openapi.json" --header "Authorization: Bearer $2" \
         --header "Idempotency-Key: once" --exclude-path /v1/logins/end \
         --exclude-path /v1/dial --exclude-path /v1/reach --phases coverage,fuzzing --seed "$SEED" --max-examples "$EXAMPLES" \
         --generation-database none --checks "$CHECKS" --continue-on-failure --warnings off
@@ -83,3 +85,10 @@ for home in bank device; do
     ask "$(sed 's/.*"address":"\([^"]*\)".*/\1/' $home/api.json)" "$(cat $home/api.token)"
 done
 ask "$people" "$customer"
+user=$(python3 - "$payapp" <<'END'
+import json, sys, urllib.request
+login = json.dumps({"email": "asha@example.org", "password": "correct horse battery"}).encode()
+print(json.load(urllib.request.urlopen(f"http://{sys.argv[1]}/api/auth/login", login))["access_token"])
+END
+)
+ask "$payapp" "$user" ""

@@ -1,19 +1,24 @@
 //! The application: opens what is stored, replays the bank, starts the node, the bank's thread and
 //! the HTTP API, and takes them down in an order that loses nothing.
 
+mod errors;
+
+pub use errors::{BuildError, RunError};
+
 use crate::api::{health, router};
 use crate::bank::handle::{AskBankError, BankHandle};
-use crate::bank::keeper::{LoadError, Loaded, load_with_records};
+use crate::bank::keeper::{Loaded, load_with_records};
 use crate::bank::task::{self, BankTaskError};
 use crate::config::{self, Config};
-use crate::keys::certificates::{CertifyError, withdraw};
-use crate::keys::{self, KeysError};
+use crate::earlier::{self, Earlier};
+use crate::keys;
+use crate::keys::certificates::withdraw;
 use crate::limits::{FREE_BYTES_MIN, PUBLISH_QUEUE_MAX};
 use crate::mesh::{self, Intake};
 use crate::monitor::{Monitor, Phase, Queue};
 use crate::operations_file::{self, Kept, WriteError, records};
 use crate::own;
-use crate::people::{self, Page, PageError, People};
+use crate::people::{self, Page, People};
 use crate::rebuild::{UNPACKED, has_books, unnamed};
 use crate::register::{Register, if_migrated, recoveries};
 use crate::renewal::Renewer;
@@ -21,7 +26,7 @@ use crate::service::access::Access;
 use crate::service::customer::memory::Counter;
 use crate::service::desk::Desk;
 use crate::service::{Service, books};
-use crate::store::{self, JournalStore, Place, StoreError, original};
+use crate::store::{self, JournalStore, Place, original};
 use crate::writes;
 use hundi_journal::bank::HandleError;
 use hundi_journal::input::Input;
@@ -30,142 +35,23 @@ use hundi_ledger::id::BankNumber;
 use hundi_ledger::record::network::Network;
 use hundi_node::daemon::{self, Daemon, Listener, StoreFailed};
 use hundi_node::engine;
-use hundi_node::home::{Home, HomeError};
+use hundi_node::home::Home;
 use hundi_node::serve::serve;
 use std::future::{Future, pending};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
-use thiserror::Error;
 use tokio::net::TcpListener;
 use tokio::sync::{Mutex, Notify, mpsc, watch};
 use tokio::task::{JoinError, JoinHandle, JoinSet};
 use tokio::time::MissedTickBehavior;
+use tokio_util::sync::CancellationToken;
 
 /// Of the time that stopping may take: the part for requests that are inside already.
 const REQUESTS_PART: u32 = 2;
 /// And the part for connections to end, and again for the mesh side to take what was signed.
 const FAREWELL_PART: u32 = 8;
-
-/// Why a gateway does not start.
-#[derive(Debug, Error)]
-pub enum BuildError {
-    /// The directory cannot be used.
-    #[error(transparent)]
-    Home(#[from] HomeError),
-    /// The bank's keys cannot be used.
-    #[error(transparent)]
-    Keys(#[from] KeysError),
-    /// The genesis file does not name this bank.
-    #[error(
-        "the genesis file does not name bank {0}: the directory's files do not belong together"
-    )]
-    NotABank(BankNumber),
-    /// The bank's journal cannot be used.
-    #[error(transparent)]
-    Journal(#[from] StoreError),
-    /// The database has no books, and the directory has.
-    #[error(
-        "the database is empty, and {0} has this bank's books: `hundi-gateway rebuild --from-journal` with that \
-         directory moves them"
-    )]
-    Beside(PathBuf),
-    /// A backup was half unpacked.
-    #[error("`hundi-gateway rebuild --from-backup` was cut off: type it again")]
-    CutOff,
-    /// The bank is not there as it was.
-    #[error(transparent)]
-    Load(#[from] LoadError),
-    /// The address for monitoring cannot be used.
-    #[error("cannot answer at {address} ({error}): choose another --monitoring")]
-    Monitoring {
-        /// The address.
-        address: SocketAddr,
-        /// What the system said.
-        error: std::io::Error,
-    },
-    /// The API's address cannot be used.
-    #[error("cannot open the API at {address} ({error}): choose another --api")]
-    Api {
-        /// The address.
-        address: SocketAddr,
-        /// What the system said.
-        error: std::io::Error,
-    },
-    /// The address for people cannot be used.
-    #[error("cannot serve people at {address} ({error}): choose another --people")]
-    People {
-        /// The address.
-        address: SocketAddr,
-        /// What the system said.
-        error: std::io::Error,
-    },
-    /// The file of operations cannot be written.
-    #[error(
-        "cannot write operations to {path} ({error}): is its disk there, and may the gateway write to it? Under systemd, \
-         `ReadWritePaths=` has to name the place"
-    )]
-    OperationsFile {
-        /// The file.
-        path: PathBuf,
-        /// What is wrong.
-        error: String,
-    },
-    /// There is no page for them.
-    #[error(transparent)]
-    Page(#[from] PageError),
-    /// The node does not start.
-    #[error(transparent)]
-    Node(#[from] daemon::StartError),
-    /// The books have a certificate that the directory lacks.
-    #[error(
-        "the books have a certificate that the certificates file lacks: it is an old copy, restore the newest"
-    )]
-    OlderCertificates,
-    /// A certificate came too late, and was taken out of the directory.
-    #[error(
-        "{0}. It was taken out again: start once more with the key before it, then `key rotate`"
-    )]
-    LateCertificate(InstallError),
-    /// It could not be taken out.
-    #[error(transparent)]
-    Withdraw(#[from] CertifyError),
-    /// A certificate of the directory cannot be installed.
-    #[error("a certificate cannot be used: {0}")]
-    Certificate(HandleError),
-    /// The bank's thread ended at once.
-    #[error(transparent)]
-    Bank(#[from] BankTaskError),
-    /// A defect: something broke down.
-    #[error("a part of the gateway broke down: {0}")]
-    Broken(#[from] JoinError),
-}
-
-/// Why a gateway that ran has ended.
-#[derive(Debug, Error)]
-pub enum RunError {
-    /// The bank's thread.
-    #[error(transparent)]
-    Bank(#[from] BankTaskError),
-    /// The node's store.
-    #[error("the node's store failed: {0}")]
-    Node(#[from] StoreFailed),
-    /// The node ended of itself.
-    #[error("the node stopped: see the log")]
-    NodeStopped,
-    /// The listener failed.
-    #[error("the API stopped: {0}")]
-    Api(std::io::Error),
-    /// Stopping took too long.
-    #[error(
-        "not everything was worked off within {0:?}: what was not answered is handed in again; see drain_s"
-    )]
-    Unfinished(Duration),
-    /// A defect: something broke down.
-    #[error("a part of the gateway broke down: {0}")]
-    Broken(#[from] JoinError),
-}
 
 /// A gateway that has started.
 #[derive(Debug)]
@@ -175,6 +61,9 @@ pub struct Application {
     token: String,
     http: TcpListener,
     people: Option<(TcpListener, Arc<People>)>,
+    earlier: Vec<(Earlier, SocketAddr, TcpListener)>,
+    /// Those are answered from then on.
+    opening: CancellationToken,
     shared: Arc<Service>,
     intake: (Intake, Listener),
     parts: Parts,
@@ -233,6 +122,7 @@ pub async fn build(config: Config) -> Result<Application, BuildError> {
         None => None,
         Some(people) => Some(open_people(people).await?),
     };
+    let earlier = open_earlier(config.earlier).await?;
     let monitor = Arc::new(Monitor::new());
     let monitoring = answer_monitoring(monitoring, &monitor).await?;
     let opened =
@@ -345,6 +235,8 @@ pub async fn build(config: Config) -> Result<Application, BuildError> {
         http,
         shared,
         people,
+        earlier,
+        opening: CancellationToken::new(),
         intake: (intake, listener),
         parts: Parts { bank: bank_task, publisher, node },
         tick,
@@ -432,6 +324,18 @@ async fn open_people(people: config::People) -> Result<(TcpListener, String, Pag
     Ok((listener, url.unwrap_or_else(|| format!("http://{address}")), page))
 }
 
+async fn open_earlier(
+    all: Vec<(Earlier, SocketAddr)>,
+) -> Result<Vec<(Earlier, SocketAddr, TcpListener)>, BuildError> {
+    let mut open = Vec::new();
+    for (system, address) in all {
+        let failed = |error| BuildError::Earlier { system, address, error };
+        let listener = TcpListener::bind(address).await.map_err(failed)?;
+        open.push((system, listener.local_addr().map_err(failed)?, listener));
+    }
+    Ok(open)
+}
+
 /// Answers who watches the gateway, from now on: while it starts, and while it stops.
 async fn answer_monitoring(
     address: Option<SocketAddr>,
@@ -511,6 +415,16 @@ impl Application {
         self.shared.people_url.as_deref()
     }
 
+    /// Where the clients of earlier systems are answered.
+    pub fn earlier(&self) -> impl Iterator<Item = (Earlier, SocketAddr)> {
+        self.earlier.iter().map(|(system, address, _)| (*system, *address))
+    }
+
+    /// In a sandbox they wait until this is cancelled: its customers are there then.
+    pub fn opening(&self) -> CancellationToken {
+        self.opening.clone()
+    }
+
     /// The token of this run.
     pub fn token(&self) -> &str {
         &self.token
@@ -531,7 +445,7 @@ impl Application {
         shutdown: impl Future<Output = ()> + Send + 'static,
     ) -> Result<(), RunError> {
         let Self { home, http, people, shared, intake, mut parts, .. } = self;
-        let Self { tick, epoch, drain, monitoring, operations, .. } = self;
+        let Self { tick, epoch, drain, monitoring, operations, earlier, opening, .. } = self;
         let bank = shared.bank.clone();
         let (stop, stopping) = watch::channel(false);
         let graceful = wait_for(stopping);
@@ -540,8 +454,18 @@ impl Application {
         shared.monitor.enter(Phase::Running);
         let mut server = tokio::spawn(serve(http, routes, graceful));
         let mut pages = JoinSet::new();
-        if let Some((listener, people)) = people {
-            pages.spawn(serve(listener, people::router(people), pending()));
+        let mut people = people.map(|(listener, people)| (listener, people::router(people)));
+        for (system, _, listener) in earlier {
+            let mut routes = system.router(&shared);
+            if shared.desk.rules.is_sandbox {
+                routes = earlier::after(routes, opening.clone());
+                people =
+                    people.map(|(listener, own)| (listener, earlier::beside(own, routes.clone())));
+            }
+            pages.spawn(serve(listener, routes, pending()));
+        }
+        if let Some((listener, routes)) = people {
+            pages.spawn(serve(listener, routes, pending()));
         }
         let renewer = Renewer { app: Arc::clone(&shared), every: tick };
         let mut intakes = JoinSet::new();

@@ -4,6 +4,7 @@
 pub mod postings;
 pub mod settings;
 
+use crate::earlier::Earlier;
 use crate::keys::Access;
 use crate::store::Place;
 use crate::zone::Zone;
@@ -37,6 +38,8 @@ pub struct Config {
     pub monitoring: Option<SocketAddr>,
     /// Where people get their page; nowhere if none.
     pub people: Option<People>,
+    /// The earlier systems whose clients it answers, and where.
+    pub earlier: Vec<(Earlier, SocketAddr)>,
     /// How the staff works.
     pub desk: Desk,
     /// Whether to find nodes on the local network by mDNS.
@@ -89,6 +92,8 @@ pub struct Desk {
     pub limit_tiers: Tiers,
     /// What programs may do.
     pub programs: Programs,
+    /// Whether its money is not real: whoever registers by an app is approved at once, and gets some. No setting says so.
+    pub is_sandbox: bool,
 }
 
 /// Bounds for customers' programs, and for webhooks.
@@ -134,6 +139,7 @@ impl Default for Desk {
             phone_country: 91,
             limit_tiers: Tiers::default(),
             programs: Programs::default(),
+            is_sandbox: false,
         }
     }
 }
@@ -151,6 +157,7 @@ impl Config {
             api: loopback,
             monitoring: None,
             people: None,
+            earlier: Vec::new(),
             desk: Desk::default(),
             mdns: false,
             reach: None,

@@ -13,6 +13,7 @@ pub mod bank;
 mod clock;
 pub mod config;
 mod door;
+pub mod earlier;
 mod follow;
 mod gate;
 pub mod keys;

@@ -113,9 +113,14 @@ impl Passwords {
 
     /// The hash of a new password, if that is long enough.
     pub(crate) async fn hash(&self, password: String) -> Result<String, Problem> {
-        if password.chars().count() < PASSWORD_CHARS_MIN {
+        self.hash_of(password, PASSWORD_CHARS_MIN).await
+    }
+
+    /// The same, if it has so many characters.
+    pub(crate) async fn hash_of(&self, password: String, least: usize) -> Result<String, Problem> {
+        if password.chars().count() < least {
             let detail = format!(
-                "this password is too short: take {PASSWORD_CHARS_MIN} characters or more, for example four words"
+                "this password is too short: take {least} characters or more, for example four words"
             );
             return Err(Problem::input(detail).because("short-password"));
         }

@@ -112,7 +112,7 @@ pub(crate) fn router(people: Arc<People>) -> Router {
         })
         .layer(middleware::from_fn(guard::challenge))
         .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
-        .layer(middleware::from_fn_with_state(Arc::clone(&people), let_in))
+        .layer(middleware::from_fn_with_state(Arc::clone(&people.app), let_in))
         .layer(middleware::from_fn_with_state(Arc::clone(&people), callers::across_sites))
         .layer(middleware::from_fn_with_state(Arc::clone(&people), protect))
         .layer(middleware::from_fn(guard::read_whole))
@@ -121,7 +121,11 @@ pub(crate) fn router(people: Arc<People>) -> Router {
 }
 
 /// Counts every answer, and its time.
-async fn count(State(monitor): State<Arc<Monitor>>, request: Request, next: Next) -> Response {
+pub(crate) async fn count(
+    State(monitor): State<Arc<Monitor>>,
+    request: Request,
+    next: Next,
+) -> Response {
     let (since, route) = (Instant::now(), request.extensions().get::<MatchedPath>().cloned());
     let response = next.run(request).await;
     // The pattern, never the path: what is asked for may be about somebody.
@@ -131,8 +135,12 @@ async fn count(State(monitor): State<Arc<Monitor>>, request: Request, next: Next
 }
 
 /// Lets nobody in once the gateway stops.
-async fn let_in(State(people): Here, request: Request, next: Next) -> Response {
-    let Some(_inside) = people.app.access.gate.enter() else {
+pub(crate) async fn let_in(
+    State(app): State<Arc<Service>>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let Some(_inside) = app.access.gate.enter() else {
         let detail = "the bank's computer is being restarted: try again in a minute";
         return Problem::unavailable(detail).into_response();
     };
@@ -140,7 +148,7 @@ async fn let_in(State(people): Here, request: Request, next: Next) -> Response {
 }
 
 /// Has nobody wait for a store that hangs. What was asked for before may still be done.
-async fn store_answers(
+pub(crate) async fn store_answers(
     State(monitor): State<Arc<Monitor>>,
     request: Request,
     next: Next,

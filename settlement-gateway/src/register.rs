@@ -4,6 +4,7 @@
 //! It is SQL: a file of the gateway's directory, or tables beside the journal in its database. Both pass one suite
 //! ([`conformance`]).
 
+pub(crate) mod apps;
 pub(crate) mod attempts;
 pub(crate) mod board;
 pub(crate) mod calls;

@@ -191,6 +191,9 @@ async fn serve(home: Home, settings: Settings, told: Arc<Notify>) -> Result<Repo
                 );
             }
         }
+        for (system, address) in application.earlier() {
+            tell(format_args!("hundi-gateway: clients of {system} ask http://{address}"));
+        }
     }
     application.run(async move { told.notified().await }).await.map_err(run_failure)?;
     Ok(Report::new("", json!({ "stopped": true })))

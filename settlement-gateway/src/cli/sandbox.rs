@@ -6,6 +6,7 @@ use anyhow::{Context, anyhow};
 use clap::Args;
 use hundi_gateway::app;
 use hundi_gateway::config::settings::Settings;
+use hundi_gateway::earlier::Earlier;
 use hundi_gateway::keys::{self, Membership};
 use hundi_ledger::id::BankNumber;
 use hundi_node::command_line::{Failure, Report, tell};
@@ -28,12 +29,13 @@ const CUSTOMERS: [(&str, &str, u8, u64); 6] = [
 ];
 /// What has happened before: who has paid whom how many rupees, how often, and what for.
 const HISTORY: [(usize, &str, u64, u64, &str); 5] = [
-    (0, "chai", 20, 8, "Chai"),
-    (0, "shopkeeper", 340, 3, "Rice and dal"),
+    (0, "chai", 20, 30, "Chai"),
+    (0, "shopkeeper", 710, 15, "Rice and dal"),
     (1, "chai", 15, 4, "Chai"),
     (1, "pharmacy", 180, 1, "Tablets"),
     (2, "shopkeeper", 95, 1, "Soap"),
 ];
+const NO_WALLET: &str = "For wallets, run `hundi-testnet page` and start the sandbox again.";
 
 #[derive(Debug, Args)]
 pub(crate) struct SandboxArgs {
@@ -43,6 +45,16 @@ pub(crate) struct SandboxArgs {
     /// The folder with the wallet's page [default: beside the program].
     #[arg(long, env = "HUNDI_GATEWAY_PEOPLE_PAGE", value_name = "DIR")]
     page: Option<PathBuf>,
+    /// Answer the clients of an earlier system, too: payapp, or payapp=IP:PORT.
+    #[arg(long, value_name = "SYSTEM", value_parser = parse_earlier)]
+    earlier: Vec<(Earlier, SocketAddr)>,
+}
+
+/// Its usual address is that of the sandbox itself, which answers for it: without another one it gets a free port.
+fn parse_earlier(text: &str) -> Result<(Earlier, SocketAddr), &'static str> {
+    let (name, address) = text.split_once('=').unwrap_or((text, "127.0.0.1:0"));
+    let (system, _) = Earlier::at(name).ok_or("the sandbox knows payapp")?;
+    Ok((system, parse_loopback(address)?))
 }
 
 fn parse_loopback(text: &str) -> Result<SocketAddr, &'static str> {
@@ -91,14 +103,27 @@ async fn serve(args: &SandboxArgs, dir: PathBuf) -> Result<(), Failure> {
         given.map(|(key, text)| typed_as("sandbox", key, text)).collect::<Vec<_>>(),
     )
     .map_err(Failure::usage)?;
-    let application = app::build(settings.config(home)).await.map_err(build_failure)?;
+    let mut config = settings.config(home);
+    (config.earlier, config.desk.is_sandbox) = (args.earlier.clone(), true);
+    let no_page = config.people.as_mut().filter(|it| args.page.is_none() && !it.page.exists());
+    let has_wallet = no_page.is_none();
+    if let Some(people) = no_page {
+        people.page = without_wallet(&dir).map_err(Failure::lacks)?;
+    }
+    let application = app::build(config).await.map_err(build_failure)?;
     let bank = Door {
         url: format!("http://{}", application.address()),
         token: application.token().to_owned(),
     };
     let people = application.people().unwrap_or_default().to_owned();
     let (failed, why) = oneshot::channel();
-    let filling = tokio::task::spawn_blocking(move || fill(&bank, &people, &dir).map(tell));
+    let (earlier, opening): (Vec<_>, _) = (application.earlier().collect(), application.opening());
+    let filling = tokio::task::spawn_blocking(move || {
+        let invited = fill(&bank, &people)?;
+        opening.cancel();
+        tell(steps((&bank.url, &people), has_wallet.then_some(invited), &earlier, &dir));
+        anyhow::Ok(())
+    });
     let until = async move {
         tokio::select! {
             Ok(Err(error)) = filling => drop(failed.send(error)),
@@ -110,6 +135,19 @@ async fn serve(args: &SandboxArgs, dir: PathBuf) -> Result<(), Failure> {
     application.run(until).await.map_err(run_failure)?;
     why.await
         .map_or(Ok(()), |error| Err(Failure::lacks(error.context("the sandbox cannot be filled"))))
+}
+
+/// A page that says how to get the wallet's: all else can be tried without it.
+fn without_wallet(dir: &Path) -> std::io::Result<PathBuf> {
+    let page = dir.join("page");
+    std::fs::create_dir(&page)?;
+    let index =
+        format!("<!doctype html><title>hundi</title><p>{NO_WALLET}<p><a href=/counter>Log in</a>");
+    for (name, text) in [("index.html", &*index), ("hundi.wasm", ""), ("keeper.js", "\"THE SET\"")]
+    {
+        std::fs::write(page.join(name), text)?;
+    }
+    Ok(page)
 }
 
 /// One of the gateway's addresses, and who asks there.
@@ -151,8 +189,8 @@ fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
-/// Does what staff and customers would, by the routes that they have. Returns what to open and what to try.
-fn fill(bank: &Door, people: &str, dir: &Path) -> anyhow::Result<String> {
+/// Does what staff and customers would, by the routes that they have. Returns two invitations.
+fn fill(bank: &Door, people: &str) -> anyhow::Result<[String; 2]> {
     let post = |path: &str, body: Value| bank.post(path, "", &body);
     let mut customers = Vec::new();
     for (place, (login, name, tier, rupees)) in CUSTOMERS.into_iter().enumerate() {
@@ -187,16 +225,45 @@ fn fill(bank: &Door, people: &str, dir: &Path) -> anyhow::Result<String> {
             json!({ "account": account(login), "by_score": true, "show_name": true }),
         )
     };
-    let (alice, chai, desk, dir) = (invite("alice")?, invite("chai")?, &bank.url, dir.display());
-    let (alice, chai) = (text(&alice["url"]), text(&chai["url"]));
-    Ok(format!(
-        "The sandbox is open. Its money is not real, and Ctrl-C removes all of it.\n\
-         Every password is {PASSWORD}.\n\n\
-         1. Pay online. Log in as alice@demo.com, and pay +91 99999 00005:\n   {people}/counter\n   \
-         Others at demo.com: bob, charlie, and the shops shopkeeper, chai, pharmacy.\n\n\
-         2. Find that payment at the desk. Log in as clerk:\n   {desk}/desk\n\n\
-         3. Pay with a wallet, within a limit that follows the score. Open each link\n   \
-         in a browser of its own, and type its six digits under Invitations:\n   Alice       {alice}\n   Chai Stall  {chai}\n\n\
-         4. Give commands in another terminal:\n   export HUNDI_GATEWAY_DIR={dir}\n   hundi-gateway account list"
-    ))
+    Ok([invite("alice")?, invite("chai")?].map(|it| text(&it["url"]).to_owned()))
+}
+
+/// What to open, and what to try.
+fn steps(
+    (desk, people): (&str, &str),
+    invited: Option<[String; 2]>,
+    earlier: &[(Earlier, SocketAddr)],
+    dir: &Path,
+) -> String {
+    let wallets = invited.map_or(NO_WALLET.to_owned(), |[alice, chai]| {
+        format!(
+            "Pay with a wallet, within a limit that follows the score. Open each link\n   \
+             in a browser of its own, and type its six digits under Invitations:\n   \
+             Alice       {alice}\n   Chai Stall  {chai}"
+        )
+    });
+    let client = |(system, address): &(Earlier, SocketAddr)| {
+        format!(
+            "Point a client of {system} at {people}. Its routes are at /docs,\n   \
+             and whoever registers gets money. Its own address, as at a bank:\n   http://{address}"
+        )
+    };
+    let first = [
+        format!(
+            "Pay online. Log in as alice@demo.com, and pay +91 99999 00005:\n   {people}/counter\n   \
+             Others at demo.com: bob, charlie, and the shops shopkeeper, chai, pharmacy."
+        ),
+        format!("Find that payment at the desk. Log in as clerk:\n   {desk}/desk"),
+        wallets,
+    ];
+    let last = format!(
+        "Give commands in another terminal:\n   export HUNDI_GATEWAY_DIR={}\n   hundi-gateway account list",
+        dir.display()
+    );
+    let all = first.into_iter().chain(earlier.iter().map(client)).chain([last]);
+    let steps: String =
+        (1..).zip(all).map(|(number, step): (u8, _)| format!("\n\n{number}. {step}")).collect();
+    format!(
+        "The sandbox is open. Its money is not real, and Ctrl-C removes all of it.\nEvery password is {PASSWORD}.{steps}"
+    )
 }

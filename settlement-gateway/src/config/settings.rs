@@ -9,6 +9,7 @@ pub use sources::{ReadFileError, of_environment, of_file};
 
 use super::postings::Column;
 use super::{Config, Desk, People};
+use crate::earlier::Earlier;
 use crate::keys::Access;
 use crate::store::Place;
 use crate::store::postgres::{self, Address};
@@ -45,7 +46,7 @@ pub struct Key {
 }
 
 /// Everything that can be set.
-pub const KEYS: [Key; 38] = [
+pub const KEYS: [Key; 39] = [
     Key {
         name: "profile",
         allowed: "bank, or demo for a bank whose secrets are in files",
@@ -142,6 +143,14 @@ pub const KEYS: [Key; 38] = [
             let path = (!text.is_empty()).then(|| PathBuf::from(text))?;
             it.people_page = Some(path).filter(|_| text != "beside");
             Some(())
+        },
+    },
+    Key {
+        name: "earlier",
+        allowed: "none; or payapp, which is at 127.0.0.1:8000; or payapp=IP:PORT",
+        set: |it, text| {
+            list(if text.is_empty() { "none" } else { text }, Earlier::at)
+                .map(|value| it.earlier = value)
         },
     },
     Key {
@@ -355,6 +364,7 @@ pub struct Settings {
     people: Option<SocketAddr>,
     people_url: Option<String>,
     people_page: Option<PathBuf>,
+    earlier: Vec<(Earlier, SocketAddr)>,
     desk: Desk,
     mdns: bool,
     reach: Option<Vec<SocketAddr>>,
@@ -387,6 +397,7 @@ impl Default for Settings {
             people: None,
             people_url: None,
             people_page: None,
+            earlier: Vec::new(),
             desk: Desk::default(),
             mdns: true,
             reach: None,
@@ -513,6 +524,7 @@ impl Settings {
             api,
             monitoring,
             people,
+            earlier: self.earlier,
             desk,
             mdns,
             reach,

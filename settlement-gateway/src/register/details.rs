@@ -70,6 +70,14 @@ pub(crate) fn of(register: &dyn Register, account: &CustomerId) -> Result<Detail
     Ok(Details { phone: phone.filter(|it| !it.is_empty()).unwrap_or(details.phone), ..details })
 }
 
+/// The statements that keep those of a new person.
+pub(super) fn adding(person: Person, details: &Details) -> Result<[Asked; 2], StoreError> {
+    Ok([
+        DETAILS.adding(&person, Some(person), details)?,
+        EMAILS.adding(details.email.as_bytes(), Some(person), &person)?,
+    ])
+}
+
 /// Changes a person's details, and frees an e-mail address that is the person's no more.
 pub(crate) fn change(
     register: &dyn Register,

@@ -60,7 +60,7 @@ impl Notice {
     }
 
     /// The statement that keeps it.
-    pub(super) fn adding(&self) -> Result<Asked, StoreError> {
+    pub(crate) fn adding(&self) -> Result<Asked, StoreError> {
         WAITING.adding(&self.key(), None, self)
     }
 }

@@ -328,6 +328,11 @@ fn add_one(new: &Holder) -> Asked {
     (ADD, row)
 }
 
+/// The statements that add somebody who holds the account with the same number.
+pub(super) fn adding(new: &Holder) -> [Asked; 2] {
+    [add_one(new), (HOLD, vec![new.id.into(), new.id.into()])]
+}
+
 /// Adds somebody. Returns whoever has that phone number then.
 pub(crate) fn add(register: &dyn Register, new: &Holder) -> Result<Option<Holder>, StoreError> {
     register.change(&[add_one(new)])?;

@@ -1,7 +1,7 @@
 //! Who can log in: passwords, one-time links to choose one, and logins that last. Secrets are kept as hashes. `who` says whose it
 //! is: `staff:` and a member's login, `holder:` and a customer's number.
 
-use super::rows::Columns;
+use super::rows::{Asked, Columns};
 use super::sql::{Table, Whole};
 use super::{Register, passkeys};
 use crate::store::StoreError;
@@ -63,6 +63,11 @@ pub(crate) fn password_of(
 ) -> Result<Option<String>, StoreError> {
     let found = register.select(&(PASSWORD_OF, vec![who.into()]))?;
     Ok(found.into_iter().next().and_then(|mut row| row.text()))
+}
+
+/// The statement that gives somebody a first password.
+pub(super) fn first_password(who: &str, hash: &str) -> Asked {
+    (TABLES[0].add, vec![who.into(), hash.into()])
 }
 
 /// Gives somebody a link to choose a password by; earlier ones are void.

@@ -40,6 +40,9 @@ pub(crate) struct Sheet {
     /// The bank's sealing key from which its codes follow.
     pub(crate) key: [u8; 32],
     pub(crate) printed: Option<u64>,
+    /// Whether it has no code: its money covers an app's tokens.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_cover: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

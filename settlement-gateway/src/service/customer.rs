@@ -2,11 +2,13 @@
 
 pub(crate) mod accounts;
 pub(super) mod allowed;
+pub(crate) mod apps;
 pub(crate) mod contacts;
 mod details;
 pub(crate) mod devices;
 pub(crate) mod guardians;
 pub(crate) mod key;
+pub(crate) mod logins;
 pub(crate) mod memory;
 mod payees;
 pub(super) mod payments;
@@ -226,50 +228,56 @@ pub(crate) async fn logged_in(app: &Service, token: Option<&str>) -> Result<Me, 
             None => known::logged_in(register, hash, now())?.map(|(who, _)| (who, None)),
         };
         let Some((key, program)) = found else { return Ok(None) };
-        let (holder, customers, bounds) = if let Some(id) = id_of(&key, "holder:") {
-            let holder = holders::one(register, &id.0)?;
-            let Some(holder) = holder.filter(|it| it.state == Standing::Active) else {
-                return Ok(None);
-            };
-            let customers = holders::held(register, &holder.id)?;
-            let bounds = Bounds::of(register, &holder.id)?;
-            (Some(holder), customers, bounds)
-        } else if let Some(customer) = id_of(&key, "account:") {
-            if holders::holder_of(register, &customer)?.is_some()
-                || holders::is_shut(register, &customer)?
-            {
-                // Since this login the customer got another one, and what the bank says of it.
-                return Ok(None);
-            }
-            (None, vec![customer], Bounds::default())
-        } else {
-            return Ok(None);
-        };
-        let accounts = open(register, customers.clone())?;
-        let is_open = |customer: &CustomerId| accounts.iter().any(|(open, _)| open == customer);
-        let mut closed = Vec::new();
-        for customer in customers.into_iter().filter(|it| !is_open(it)) {
-            closed.extend(register.account(&customer)?.map(|row| (customer, row)));
-        }
-        let (login, mut is_paused) = (token, false);
-        for (account, _) in &accounts {
-            is_paused |= register::details::paused(register, account)?.is_some();
-        }
-        Ok(Some(Arc::new(Customer {
-            key,
-            login,
-            is_owner,
-            holder,
-            accounts,
-            closed,
-            bounds,
-            is_paused,
-            program,
-        })))
+        Ok(read(register, key)?
+            .map(|it| Arc::new(Customer { login: token, is_owner, program, ..it })))
     });
     let customer = found.await?.ok_or_else(refused)?;
     app.counter.logins.keep(token, (changes, Arc::clone(&customer)));
     Ok(customer)
+}
+
+/// A customer, by what the register knows the logins by; without any login.
+fn read(register: &dyn Register, key: String) -> Result<Option<Customer>, StoreError> {
+    let (holder, customers, bounds) = if let Some(id) = id_of(&key, "holder:") {
+        let holder = holders::one(register, &id.0)?;
+        let Some(holder) = holder.filter(|it| it.state == Standing::Active) else {
+            return Ok(None);
+        };
+        let customers = holders::held(register, &holder.id)?;
+        let bounds = Bounds::of(register, &holder.id)?;
+        (Some(holder), customers, bounds)
+    } else if let Some(customer) = id_of(&key, "account:") {
+        if holders::holder_of(register, &customer)?.is_some()
+            || holders::is_shut(register, &customer)?
+        {
+            // Since this login the customer got another one, and what the bank says of it.
+            return Ok(None);
+        }
+        (None, vec![customer], Bounds::default())
+    } else {
+        return Ok(None);
+    };
+    let accounts = open(register, customers.clone())?;
+    let is_open = |customer: &CustomerId| accounts.iter().any(|(open, _)| open == customer);
+    let mut closed = Vec::new();
+    for customer in customers.into_iter().filter(|it| !is_open(it)) {
+        closed.extend(register.account(&customer)?.map(|row| (customer, row)));
+    }
+    let mut is_paused = false;
+    for (account, _) in &accounts {
+        is_paused |= register::details::paused(register, account)?.is_some();
+    }
+    Ok(Some(Customer {
+        key,
+        login: Hash8::default(),
+        is_owner: false,
+        holder,
+        accounts,
+        closed,
+        bounds,
+        is_paused,
+        program: None,
+    }))
 }
 
 /// Those accounts that are not closed.

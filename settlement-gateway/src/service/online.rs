@@ -33,7 +33,7 @@ pub(super) struct Paid {
     pub(super) event: u64,
     pub(super) at: u64,
     pub(super) minor: u64,
-    is_out: bool,
+    pub(super) is_out: bool,
     with: With,
 }
 

@@ -26,7 +26,7 @@ pub(super) fn commands() -> Vec<Command> {
 const LAST: usize = 200;
 
 /// Which payments.
-#[derive(Deserialize, IntoParams)]
+#[derive(Default, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Wanted {
     /// Of this amount only.
@@ -39,6 +39,22 @@ pub(crate) struct Wanted {
     before: Option<u64>,
     /// So many at most.
     limit: Option<usize>,
+    /// Only those that the customer has paid, or only the others.
+    #[serde(skip)]
+    is_out: Option<bool>,
+}
+
+impl Wanted {
+    /// A part of those in one direction since a time.
+    pub(super) fn directed(is_out: bool, from: u64, before: Option<u64>, limit: usize) -> Self {
+        Self {
+            from: Some(from),
+            before,
+            limit: Some(limit),
+            is_out: Some(is_out),
+            ..Self::default()
+        }
+    }
 }
 
 async fn list(Call { app, at: account, .. }: Call, wanted: Wanted) -> Result<Payments, Problem> {
@@ -78,13 +94,7 @@ pub(super) async fn among_last(
 ) -> Result<Option<Told>, Problem> {
     // Most are the very last.
     for limit in [1, LAST] {
-        let wanted = Wanted {
-            amount_minor: None,
-            from: None,
-            to: None,
-            before: Some(event + 1),
-            limit: Some(limit),
-        };
+        let wanted = Wanted { before: Some(event + 1), limit: Some(limit), ..Wanted::default() };
         if let Some(found) =
             own(app, account, wanted).await?.payments.into_iter().find(|it| it.id == id)
         {
@@ -99,7 +109,7 @@ async fn all(
     (customer, currency): (CustomerId, Currency),
     wanted: Wanted,
 ) -> Result<Payments, Problem> {
-    let Wanted { amount_minor, from, to, before, limit } = wanted;
+    let Wanted { amount_minor, from, to, before, limit, is_out } = wanted;
     let limit = limit.unwrap_or(STATEMENT_LINES_MAX);
     if !(1..=STATEMENT_LINES_MAX).contains(&limit) {
         let detail = format!("a list has 1 to {STATEMENT_LINES_MAX} payments: ask for the rest");
@@ -122,7 +132,10 @@ async fn all(
             if next { signed.next() } else { online.next() }
         });
         let in_time = both.skip_while(|it| it.at() > to).take_while(|it| it.at() >= from);
-        let is_it = |it: &Found| amount_minor.is_none_or(|minor| it.minor() == minor);
+        let is_it = |it: &Found| {
+            amount_minor.is_none_or(|minor| it.minor() == minor)
+                && is_out.is_none_or(|is_out| it.is_out() == is_out)
+        };
         let found: Vec<Found> = in_time.filter(is_it).take(limit).collect();
         journal.sound().map(|()| found)
     });
@@ -161,6 +174,13 @@ impl Found {
         match self {
             Found::Signed(payment) => payment.at,
             Found::Online(paid) => paid.at,
+        }
+    }
+
+    fn is_out(&self) -> bool {
+        match self {
+            Found::Signed(payment) => payment.outgoing,
+            Found::Online(paid) => paid.is_out,
         }
     }
 

@@ -120,7 +120,11 @@ async fn show(Call { app, at: account, .. }: Call) -> Result<Risk, Problem> {
 }
 
 /// Whoever reads a limit brings it up to date: phone, desk and reasons never differ.
-async fn render(app: &Service, account: CustomerId, row: AccountRow) -> Result<Risk, Problem> {
+pub(super) async fn render(
+    app: &Service,
+    account: CustomerId,
+    row: AccountRow,
+) -> Result<Risk, Problem> {
     let currency = row.currency;
     let Weighed { policy, facts, allowed } = weigh(app, account, currency).await?;
     if let Err(problem) = follow::set(app, account, allowed).await {
@@ -179,7 +183,11 @@ async fn render(app: &Service, account: CustomerId, row: AccountRow) -> Result<R
 fn says(Why { limit_minor, reasons, next, .. }: &Why, currency: Currency) -> String {
     let reasons: Vec<&str> = reasons.iter().map(|it| &*it.text).collect();
     let now = format!("Your limit is {}: {}.", shown(*limit_minor, currency), reasons.join(", "));
-    let Some(Next { way, days, limit_minor }) = next else { return now };
+    next.as_ref().map_or(now.clone(), |next| format!("{now} {}", says_next(next, currency)))
+}
+
+/// What would raise a limit, as a sentence.
+pub(crate) fn says_next(Next { way, days, limit_minor }: &Next, currency: Currency) -> String {
     let how = match (way.as_str(), days) {
         (_, Some(1)) => "Tomorrow".to_owned(),
         (_, Some(days)) => format!("In {days} days"),
@@ -187,7 +195,7 @@ fn says(Why { limit_minor, reasons, next, .. }: &Why, currency: Currency) -> Str
         ("identity", _) => "With your identity shown".to_owned(),
         _ => "If the bank finds nothing wrong,".to_owned(),
     };
-    format!("{now} {how} it becomes {}.", shown(*limit_minor, currency))
+    format!("{how} it becomes {}.", shown(*limit_minor, currency))
 }
 
 /// What a phone is told of its limit.

@@ -1,7 +1,8 @@
 //! Vouchers (docs/vouchers.md). A sheet's money lies in a pot ([`hundi_journal::hold`]): one transfer fills it, each voucher is one
 //! transfer out of it under a reference of its own, and what is left returns as all held money does.
 
-mod codes;
+pub(super) mod codes;
+pub(super) mod cover;
 pub(super) mod own;
 pub(crate) mod take;
 
@@ -82,8 +83,11 @@ async fn prepare(app: &Service, new: Sheet) -> Result<Sheet, Problem> {
         _ => return Err(key_used("has paid for something else")),
     }
     let sheet = app.registered(move |register| vouchers::number(register, new)).await?;
-    let short =
-        if sheet.bound_to.is_some() { Vec::new() } else { codes::halves(app, &sheet).await? };
+    let short = if sheet.bound_to.is_some() || sheet.is_cover {
+        Vec::new()
+    } else {
+        codes::halves(app, &sheet).await?
+    };
     let share = Share {
         named: CustomerId(sheet.account).to_string(),
         account: sheet.account,
@@ -164,6 +168,7 @@ async fn issue(call: Call, body: IssueSheet) -> Result<Told, Problem> {
         bound_to: None,
         key: app.sealing.0,
         printed: None,
+        is_cover: false,
     };
     // A second request under the same reference finds the first one paid.
     let (amount, _turn) = (sum(&new)?, app.counter.vouchers.lock().await);
@@ -201,7 +206,9 @@ async fn look(app: &Service, sheet: &Sheet) -> Result<Option<Found>, Problem> {
 async fn told(app: &Service, sheet: Sheet) -> Result<Told, Problem> {
     let (found, pot) = (look(app, &sheet).await?.ok_or_else(missing)?, sheet.pot());
     let redeemed = sheet.numbers().filter(|it| found.held.has(pot.voucher(it.place))).count();
+    let is_spent = sheet.is_cover && cover::left(app, &sheet).await? == 0;
     let state = match (found.standing, found.hold.and_then(|it| it.refused_by)) {
+        (Standing::Open, _) if is_spent => State::Ended,
         _ if redeemed == usize::from(sheet.count) => State::Redeemed,
         (Standing::Open, _) => State::Open,
         (_, Some(_)) => State::Stopped,
@@ -354,6 +361,9 @@ async fn stop(app: &Service, sheet: Sheet) -> Result<Told, Problem> {
     if let Some(Found { hold: Some(hold), standing: Standing::Open, .. }) =
         look(app, &sheet).await?
     {
+        if sheet.is_cover {
+            cover::void(app, CustomerId(sheet.account)).await?;
+        }
         app.registered(move |register| holds::refuse(register, &hold, hold.by)).await?;
     }
     told(app, sheet).await

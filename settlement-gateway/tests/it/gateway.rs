@@ -4,6 +4,7 @@ use crate::client::Api;
 use crate::command_line::unused;
 use hundi_gateway::app::{self, Application};
 use hundi_gateway::config::{Config, Desk, People};
+use hundi_gateway::earlier::Earlier;
 use hundi_gateway::keys::{self, Membership};
 use hundi_gateway::store::Place;
 use hundi_gateway::store::postgres::{Address, Options, Postgres};
@@ -28,6 +29,8 @@ pub struct Running {
     pub api: Api,
     pub address: String,
     people: Option<String>,
+    /// Where the clients of an earlier system ask.
+    pub earlier: Option<String>,
     stop: oneshot::Sender<()>,
     task: JoinHandle<()>,
 }
@@ -41,7 +44,7 @@ pub fn init(dir: &Path) -> Home {
 
 impl Running {
     pub async fn start(home: &Home) -> Self {
-        Self::start_with(home, None, Desk::default()).await
+        Self::start_with(home, None, Desk::default(), None).await
     }
 
     /// With an address for people, and one for the staff, that can have passkeys. The page is none that any browser would run.
@@ -51,6 +54,11 @@ impl Running {
 
     /// The same, by other rules of the desk.
     pub async fn start_for_people_by(home: &Home, desk: Desk) -> (Self, Api) {
+        Self::start_for(home, desk, None).await
+    }
+
+    /// The same, which answers the clients of an earlier system, too.
+    pub async fn start_for(home: &Home, desk: Desk, earlier: Option<&str>) -> (Self, Api) {
         let page = home.dir().join("page");
         std::fs::create_dir_all(&page).unwrap();
         for (name, text) in [("index.html", ""), ("hundi.wasm", ""), ("keeper.js", "\"THE SET\"")] {
@@ -59,13 +67,20 @@ impl Running {
         let address: SocketAddr = unused().parse().unwrap();
         let url = Some(format!("http://localhost:{}", address.port()));
         let desk = Desk { url: Some(DESK.to_owned()), ..desk };
-        let running = Self::start_with(home, Some(People { address, url, page }), desk).await;
+        let running =
+            Self::start_with(home, Some(People { address, url, page }), desk, earlier).await;
         let people = Api::new(running.people.clone().unwrap(), String::new());
         (running, people)
     }
 
-    async fn start_with(home: &Home, people: Option<People>, desk: Desk) -> Self {
-        let application = build(home, people, desk).await;
+    async fn start_with(
+        home: &Home,
+        people: Option<People>,
+        desk: Desk,
+        earlier: Option<&str>,
+    ) -> Self {
+        let application = build(home, people, desk, earlier).await;
+        let earlier = application.earlier().next().map(|(_, address)| format!("http://{address}"));
         let people = application.people().map(str::to_owned);
         let address = application.address().to_string();
         let api = Api::new(format!("http://{address}"), application.token().to_owned());
@@ -76,7 +91,7 @@ impl Running {
             };
             application.run(stopped).await.unwrap();
         });
-        Self { api, address, people, stop, task }
+        Self { api, address, people, earlier, stop, task }
     }
 
     pub async fn stop(self) {
@@ -120,11 +135,18 @@ pub async fn place(home: &Home) -> Place {
 }
 
 /// Builds; the store of an earlier run in this process may be closing still.
-async fn build(home: &Home, people: Option<People>, desk: Desk) -> Application {
+async fn build(
+    home: &Home,
+    people: Option<People>,
+    desk: Desk,
+    earlier: Option<&str>,
+) -> Application {
     let store = place(home).await;
     loop {
         let (people, desk, store) = (people.clone(), desk.clone(), store.clone());
-        let config = Config { people, desk, store, ..Config::new(home.clone()) };
+        let earlier =
+            earlier.and_then(|it| Earlier::at(&format!("{it}=127.0.0.1:0"))).into_iter().collect();
+        let config = Config { people, earlier, desk, store, ..Config::new(home.clone()) };
         match app::build(config).await {
             Ok(application) => return application,
             Err(error) if format!("{error}").contains("in use by process") => {

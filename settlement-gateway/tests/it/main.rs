@@ -32,6 +32,7 @@ mod own;
 mod parts;
 mod passkeys;
 mod patience;
+mod payapp;
 mod programs;
 mod push;
 mod rebuild;

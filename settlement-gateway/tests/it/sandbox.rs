@@ -4,6 +4,7 @@ use crate::client::Api;
 use crate::command_line::{connect, fails};
 use crate::events::text;
 use crate::gateway::audited;
+use crate::payapp::App;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 use std::io::{BufRead, BufReader};
@@ -27,7 +28,9 @@ fn a_sandbox_has_its_demo_customers_and_leaves_nothing_behind() {
     }
     fails(page.path(), &["sandbox", "--people", "192.0.2.1:8000"], 2, "loopback");
     let mut command = Command::new(env!("CARGO_BIN_EXE_hundi-gateway"));
-    command.args(["sandbox", "--people", "localhost:0", "--page"]).arg(page.path());
+    command
+        .args(["sandbox", "--people", "localhost:0", "--earlier", "payapp", "--page"])
+        .arg(page.path());
     // A real bank's settings are in this shell.
     command.env("TMPDIR", temporary.path()).env("HUNDI_GATEWAY_STORE", "postgres://nobody@/none");
     let mut sandbox =
@@ -51,7 +54,29 @@ fn a_sandbox_has_its_demo_customers_and_leaves_nothing_behind() {
     let balances = logins
         .each_ref()
         .map(|it| it.read("/v1/accounts")["accounts"][0]["balance_minor"].as_u64().unwrap() / 100);
-    assert_eq!(balances, [10_000, 5_000, 2_000, 1_115, 220, 180]);
+    assert_eq!(balances, [10_000, 5_000, 2_000, 10_745, 660, 180]);
+    // The earlier app is answered at an address of its own, and where it looks first.
+    let own = &said[said.iter().position(|it| it.contains("Its own address")).unwrap() + 1];
+    for app in [own.trim(), people.base()].map(App::at) {
+        assert_eq!(app.post("/api/admin/seed", &json!({})), json!({ "status": "already_seeded" }));
+        let alice = app.login("alice@demo.com", "password123").get("/api/tokens/risk-profile");
+        let known = ["kyc_tier", "transaction_count", "avg_transaction_amount"]
+            .map(|it| &alice["raw_feature_values"][it]);
+        assert_eq!(
+            (known.map(|it| it.as_u64().unwrap()), &app.get("/")["docs"]),
+            ([3, 45, 250], &json!("/docs"))
+        );
+        assert_eq!(
+            app.login("chai@demo.com", "password123").get("/api/auth/me")["role"],
+            "merchant"
+        );
+    }
+    for (role, balance) in [("user", 10_000.0), ("merchant", 0.0)] {
+        let new = App::at(own.trim()).register(role, role).get("/api/auth/me");
+        assert_eq!((&new["balance"], &new["kyc_tier"]), (&json!(balance), &json!(1)));
+    }
+    let wallet = ureq::get(people.base()).header("sec-fetch-mode", "navigate").call().unwrap();
+    assert!(wallet.headers().contains_key("hundi-page"));
     let paid = logins[0]
         .move_by("a", "/v1/payments", &json!({ "to": "+91 99999 00005", "amount_minor": 100 }))
         .1;

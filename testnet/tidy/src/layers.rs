@@ -6,16 +6,52 @@ use crate::{Finding, Tree};
 
 /// Parts of `settlement-gateway/src`, each with what it names nowhere.
 const WALLS: [(&str, &[&str]); 5] = [
-    ("service", &["axum::", "crate::api", "crate::door", "crate::people"]),
-    ("bank", &["axum::", "crate::api", "crate::door", "crate::people", "crate::service"]),
+    ("service", &["axum::", "crate::api", "crate::door", "crate::earlier", "crate::people"]),
+    (
+        "bank",
+        &[
+            "axum::",
+            "crate::api",
+            "crate::door",
+            "crate::earlier",
+            "crate::people",
+            "crate::service",
+        ],
+    ),
     (
         "register",
-        &["axum::", "crate::api", "crate::door", "crate::people", "crate::service", "crate::bank"],
+        &[
+            "axum::",
+            "crate::api",
+            "crate::door",
+            "crate::earlier",
+            "crate::people",
+            "crate::service",
+            "crate::bank",
+        ],
     ),
-    ("store", &["axum::", "crate::api", "crate::door", "crate::people", "crate::service"]),
+    (
+        "store",
+        &[
+            "axum::",
+            "crate::api",
+            "crate::door",
+            "crate::earlier",
+            "crate::people",
+            "crate::service",
+        ],
+    ),
     (
         "wire",
-        &["axum::", "crate::api", "crate::door", "crate::people", "crate::service", "crate::bank"],
+        &[
+            "axum::",
+            "crate::api",
+            "crate::door",
+            "crate::earlier",
+            "crate::people",
+            "crate::service",
+            "crate::bank",
+        ],
     ),
 ];
 

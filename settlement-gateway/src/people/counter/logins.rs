@@ -8,8 +8,8 @@ use crate::problem::{Body, Problem};
 use crate::register::holders::{self, Holder, Phone, State as Standing};
 use crate::register::{Register, details, logins};
 use crate::service::accounts;
-use crate::service::customer::{OF_OWNER, SCANNED, logged_in, scanned};
-use crate::service::details::email;
+use crate::service::customer::logins::{by_password, tried};
+use crate::service::customer::{self, OF_OWNER, SCANNED, scanned};
 use crate::service::logins::choose_password;
 use crate::service::secret;
 use crate::wire::passkeys::PasskeyLogin;
@@ -77,43 +77,11 @@ pub(super) async fn apply(
     Ok(Json(Applied { next: next.to_owned() }))
 }
 
-/// What tries to log in by a phone number are counted under, however it is written: a guesser has five, and not five for
-/// each way.
-fn tried(phone: &str) -> String {
-    email(phone).map_or_else(
-        || format!("phone:{}", Phone::end_of(phone).unwrap_or_default()),
-        |it| format!("email:{it}"),
-    )
-}
-
 pub(super) async fn by_phone(
     State(people): Here,
     Body(body): Body<PhoneLogin>,
 ) -> Result<Json<Login>, Problem> {
-    let name = tried(&body.phone);
-    passwords::begin(&people.app, &name, now()).await?;
-    let known = people.app.registered(move |register| {
-        let holder = match email(&body.phone) {
-            Some(email) => details::by_email(register, &email)?,
-            None => holders::by_phone(register, &body.phone)?,
-        };
-        let holder = holder.filter(|holder| holder.state == Standing::Active);
-        let hash =
-            holder.as_ref().map(|it| logins::password_of(register, &it.key())).transpose()?;
-        Ok((holder, hash.flatten()))
-    });
-    let (holder, hash) = known.await?;
-    let is_right = people.app.desk.passwords.verify(body.password, hash).await?;
-    let wrong = || {
-        let detail = if name.starts_with("email:") {
-            "the e-mail address or the password is wrong"
-        } else {
-            "the phone number or the password is wrong"
-        };
-        Problem::new(StatusCode::UNAUTHORIZED, detail).because("no-login")
-    };
-    let holder = holder.filter(|_| is_right).ok_or_else(wrong)?;
-    passwords::succeeded(&people.app, &name).await?;
+    let holder = by_password(&people.app, body.phone, body.password).await?;
     begin(&people, holder.key(), OF_OWNER).await
 }
 
@@ -202,11 +170,8 @@ pub(super) async fn choose(
 
 async fn begin(people: &People, key: String, kind: &str) -> Result<Json<Login>, Problem> {
     let token = format!("{kind}{}", secret()?);
-    let (hash, began) = (blake3::hash(token.as_bytes()), now());
-    let ends = began + LOGIN_SECONDS;
-    let noted = move |register: &dyn Register| logins::log_in(register, &key, hash, (began, ends));
-    people.app.registered(noted).await?;
-    let customer = logged_in(&people.app, Some(&token)).await?;
+    let ends = now() + LOGIN_SECONDS;
+    let customer = customer::logins::begin(&people.app, key, &token, ends).await?;
     Ok(Json(Login { token, ends, holder: customer.told() }))
 }
 

@@ -76,7 +76,7 @@ fn payment(
     Payment { ward, reference, day: day.to_string(), currency: currency.code(), amount }
 }
 
-fn minor(major: impl Into<u64>, currency: Currency) -> u64 {
+pub(super) fn minor(major: impl Into<u64>, currency: Currency) -> u64 {
     major.into().saturating_mul(10_u64.pow(decimals(currency)))
 }
 

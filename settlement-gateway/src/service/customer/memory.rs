@@ -1,6 +1,7 @@
 //! What the counter remembers for a moment: who is logged in, which accounts are open, and how much somebody has asked.
 
 use super::Me;
+use super::apps::summary::Totals;
 use crate::problem::Problem;
 use crate::service::risk::Policy;
 use crate::store::AccountRow;
@@ -25,6 +26,10 @@ const LOOKUPS_PER_MINUTE: NonZeroU32 = NonZeroU32::new(30).unwrap();
 const LABELS_PER_MINUTE: NonZeroU32 = NonZeroU32::new(30).unwrap();
 /// Refusals of one customer that are kept in an hour: each is written to the bank's disk, and stays there for months.
 const REFUSALS_PER_HOUR: NonZeroU32 = NonZeroU32::new(30).unwrap();
+/// People who become customers by an app in an hour: each is in the journal for good.
+const SIGN_UPS_PER_HOUR: NonZeroU32 = NonZeroU32::new(1_000).unwrap();
+/// After so long without a question, an account's sums are counted anew.
+const TOTALS_FRESH: Duration = Duration::from_secs(30 * 86_400);
 
 /// Answers that are read again and again.
 #[derive(Debug)]
@@ -72,6 +77,13 @@ pub(crate) struct Counter {
     pub(in crate::service) refused: Recent<[u8; 16], u64>,
     /// Held by whoever makes a voucher.
     pub(in crate::service) vouchers: tokio::sync::Mutex<()>,
+    /// What an app asks for one account is done one after the other.
+    pub(super) turns: [tokio::sync::Mutex<()>; 32],
+    /// Held by whoever takes an e-mail address or a phone number in an app.
+    pub(super) naming: tokio::sync::Mutex<()>,
+    /// How far the sums of accounts are counted.
+    pub(super) totals: Recent<CustomerId, Totals>,
+    sign_ups: DefaultKeyedRateLimiter<String>,
     refusals: DefaultKeyedRateLimiter<String>,
     lookups: DefaultKeyedRateLimiter<String>,
     labels: DefaultKeyedRateLimiter<String>,
@@ -97,6 +109,10 @@ impl Counter {
             policy: Recent::new(fresh),
             refused,
             vouchers: tokio::sync::Mutex::default(),
+            turns: Default::default(),
+            naming: tokio::sync::Mutex::default(),
+            totals: Recent::new(TOTALS_FRESH),
+            sign_ups: RateLimiter::keyed(Quota::per_hour(SIGN_UPS_PER_HOUR)),
             refusals,
             lookups,
             labels,
@@ -106,6 +122,11 @@ impl Counter {
     /// Notes that somebody is refused. Returns whether that is still kept.
     pub(in crate::service) fn is_refused(&self, who: &str) -> bool {
         count(&self.refusals, who, "").is_ok()
+    }
+
+    /// Notes that somebody becomes a customer by an app.
+    pub(super) fn signs_up(&self) -> Result<(), Problem> {
+        count(&self.sign_ups, "", "many people are registering: try again in a minute")
     }
 
     /// Notes that somebody looks up a payee.

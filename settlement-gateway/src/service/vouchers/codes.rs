@@ -4,6 +4,7 @@ use crate::problem::Problem;
 use crate::register::vouchers::{Sheet, id};
 use crate::service::{Service, amount, blocking};
 use crate::wire::vouchers::Voucher as Told;
+use ed25519_dalek::SigningKey;
 use hundi_journal::input::Keys;
 use hundi_journal::refusal::HandleError;
 use hundi_ledger::id::{AuthorId, PublicKey};
@@ -58,13 +59,13 @@ async fn with_keys<T: Send + 'static>(
     .await?
 }
 
-fn source(keys: &Keys, sheet: &Sheet) -> Result<Shared, Problem> {
+fn source(keys: &Keys, public: &[u8; 32]) -> Result<Shared, Problem> {
     let gone = || {
         Problem::conflict(
             "the bank has put the key of this sheet away: only its QR codes work, in shops",
         )
     };
-    let key = keys.sealing.iter().find(|it| it.public().0 == sheet.key).ok_or_else(gone)?;
+    let key = keys.sealing.iter().find(|it| it.public().0 == *public).ok_or_else(gone)?;
     key.agree(&key.public()).map_err(Problem::defect)
 }
 
@@ -77,11 +78,20 @@ fn secrets(source: &Shared, sheet: &Sheet, number: Number) -> ([u8; 16], Short) 
     )
 }
 
+/// The key that signs tokens, until the bank's keys are rotated.
+pub(in crate::service) async fn token_key(app: &Service) -> Result<SigningKey, Problem> {
+    let public = app.sealing.0;
+    with_keys(app, move |keys| {
+        Ok(SigningKey::from_bytes(&source(keys, &public)?.derive("hundi 2026 key of tokens", &[])))
+    })
+    .await
+}
+
 /// What each voucher of a sheet is found by.
 pub(super) async fn halves(app: &Service, sheet: &Sheet) -> Result<Vec<[u8; 16]>, Problem> {
     let sheet = sheet.clone();
     with_keys(app, move |keys| {
-        let source = source(keys, &sheet)?;
+        let source = source(keys, &sheet.key)?;
         Ok(sheet.numbers().map(|number| secrets(&source, &sheet, number).1.half()).collect())
     })
     .await
@@ -97,7 +107,7 @@ pub(super) async fn is_right(
     let sheet = sheet.clone();
     // Hashes are compared in constant time.
     with_keys(app, move |keys| {
-        Ok(blake3::hash(&secrets(&source(keys, &sheet)?, &sheet, number).1.0)
+        Ok(blake3::hash(&secrets(&source(keys, &sheet.key)?, &sheet, number).1.0)
             == blake3::hash(&typed.0))
     })
     .await
@@ -121,7 +131,7 @@ pub(super) async fn of(app: &Service, sheet: &Sheet) -> Result<Vec<Told>, Proble
     let (currency, amount) =
         (parse_currency(&sheet.currency).map_err(Problem::defect)?, amount(sheet.each_minor)?);
     with_keys(app, move |keys| {
-        let source = source(keys, &sheet)?;
+        let source = source(keys, &sheet.key)?;
         let code = |number| {
             let ((secret, short), is_bound) =
                 (secrets(&source, &sheet, number), sheet.bound_to.is_some());

@@ -75,7 +75,7 @@ async fn make(call: Call, body: MakeVoucher) -> Result<Told, Problem> {
     let _turn = app.counter.vouchers.lock().await;
     let mut others = app.registered(move |register| of_person(register, &from)).await?;
     let is_again = others.iter().any(|it| it.reference == reference);
-    others.retain(|it| !is_again && it.by.is_none() && it.until > made);
+    others.retain(|it| !is_again && it.by.is_none() && !it.is_cover && it.until > made);
     if all_told(&app, others, usize::MAX)
         .await?
         .iter()
@@ -99,6 +99,7 @@ async fn make(call: Call, body: MakeVoucher) -> Result<Told, Problem> {
         bound_to: bound_to.map(|it| it.0),
         key: app.sealing.0,
         printed: None,
+        is_cover: false,
     };
     let (pot, amount, recalled) = (new.pot(), amount(body.amount_minor)?, entries(&body.entries)?);
     let paid = Transfer {
@@ -117,7 +118,7 @@ async fn make(call: Call, body: MakeVoucher) -> Result<Told, Problem> {
 }
 
 async fn with_code(app: &Service, sheet: &Sheet, told: Told) -> Result<Told, Problem> {
-    let vouchers = if told.state == State::Open && sheet.by.is_none() {
+    let vouchers = if told.state == State::Open && sheet.by.is_none() && !sheet.is_cover {
         codes::of(app, sheet).await?
     } else {
         Vec::new()

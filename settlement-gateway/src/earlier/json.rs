@@ -1,0 +1,196 @@
+//! JSON as earlier clients write it. Sums are decimals there, and are read digit by digit. One `NaN`, or half a character in one
+//! name, does not make the rest of a request unreadable.
+
+use data_encoding::{BASE64, HEXLOWER, HEXLOWER_PERMISSIVE};
+use hundi_ledger::money::{Amount, Currency};
+use hundi_node::money::{decimals, show_number};
+use jiff::Timestamp;
+use serde_json::Value;
+
+/// A number is kept as a text that begins so. No other text has that character.
+const NUMBER: char = '\0';
+
+/// Reads a document, whose numbers [`number`] finds and whose texts [`text`] does.
+pub(super) fn read(bytes: &[u8]) -> Result<Value, serde_json::Error> {
+    let whole = String::from_utf8_lossy(bytes);
+    let (mut rest, mut kept) = (whole.trim_start_matches('\u{feff}'), String::new());
+    while let Some(first) = rest.chars().next() {
+        let length = match first {
+            '"' => copy_text(rest, &mut kept),
+            '-' | '0'..='9' | 'N' | 'I' => {
+                let word = rest
+                    .split(|it: char| !it.is_ascii_alphanumeric() && !"+-.".contains(it))
+                    .next()
+                    .unwrap_or(rest);
+                kept.extend(["\"\\u0000", word, "\""]);
+                word.len()
+            }
+            _ => {
+                kept.push(first);
+                first.len_utf8()
+            }
+        };
+        rest = &rest[length..];
+    }
+    serde_json::from_str(&kept)
+}
+
+/// Copies the text in quotes at the beginning, with a mark for each escape that is no character. Returns its length.
+fn copy_text(rest: &str, kept: &mut String) -> usize {
+    let unit = |at: usize| u16::from_str_radix(rest.get(at..at + 6)?.strip_prefix("\\u")?, 16).ok();
+    let (mut at, mut is_escaped) = (0, false);
+    while let Some(letter) = rest[at..].chars().next() {
+        let (length, is_good) = match unit(at).filter(|_| !is_escaped) {
+            Some(0xd800..0xdc00) if matches!(unit(at + 6), Some(0xdc00..0xe000)) => (12, true),
+            Some(unit) => (6, !matches!(unit, 0 | 0xd800..0xe000)),
+            None => (letter.len_utf8(), true),
+        };
+        kept.push_str(if is_good { &rest[at..at + length] } else { "\u{fffd}" });
+        at += length;
+        if letter == '"' && !is_escaped && at > 1 {
+            break;
+        }
+        is_escaped = letter == '\\' && length == 1 && !is_escaped;
+    }
+    at
+}
+
+/// A text that was read.
+pub(super) fn text(value: &Value) -> Option<&str> {
+    value.as_str().filter(|it| !it.starts_with(NUMBER))
+}
+
+/// A number that was read, as it was written.
+pub(super) fn number(value: &Value) -> Option<&str> {
+    value.as_str()?.strip_prefix(NUMBER)
+}
+
+/// Minor units, if a number is exactly an amount of the currency.
+pub(super) fn minor(number: &str, currency: Currency) -> Option<u64> {
+    let (digits, power) = number.split_once(['e', 'E']).unwrap_or((number, "0"));
+    let (whole, fraction) = digits.split_once('.').unwrap_or((digits, ""));
+    let all = format!("{whole}{fraction}");
+    if whole.is_empty() || !all.bytes().all(|it| it.is_ascii_digit()) {
+        return None;
+    }
+    let (power, counted) = (i64::from(power.parse::<i32>().ok()?), all.trim_end_matches('0'));
+    if counted.is_empty() {
+        return Some(0);
+    }
+    let zeros = power + i64::from(decimals(currency)) + i64::try_from(whole.len()).ok()?
+        - i64::try_from(counted.len()).ok()?;
+    let minor =
+        counted.parse::<u64>().ok()?.checked_mul(10_u64.checked_pow(zeros.try_into().ok()?)?)?;
+    Amount::new(minor).ok().map(Amount::minor)
+}
+
+/// An amount in major units. It has 15 digits at most, so a double is written with the same ones.
+pub(super) fn major(minor: u64, currency: Currency) -> Value {
+    show_number(minor, currency).parse::<f64>().map_or(Value::Null, Value::from)
+}
+
+/// Keys and signatures, in hexadecimal digits or base64.
+pub(super) fn bytes<const N: usize>(text: &str) -> Option<[u8; N]> {
+    [HEXLOWER_PERMISSIVE, BASE64]
+        .iter()
+        .find_map(|it| it.decode(text.as_bytes()).ok()?.try_into().ok())
+}
+
+/// Reads a UUID, with its dashes or without.
+pub(super) fn id(text: &str) -> Option<[u8; 16]> {
+    bytes(&text.trim().replace('-', ""))
+}
+
+pub(super) fn uuid(id: &[u8; 16]) -> String {
+    [0..4, 4..6, 6..8, 8..10, 10..16].map(|part| HEXLOWER.encode(&id[part])).join("-")
+}
+
+/// Without its `Z` apps would read it as local time.
+pub(super) fn time(at: u64) -> String {
+    i64::try_from(at)
+        .ok()
+        .and_then(|it| Timestamp::from_second(it).ok())
+        .unwrap_or_default()
+        .to_string()
+}
+
+/// What is signed of an object: Python's `json.dumps` with sorted keys.
+pub(super) fn canonical(object: &Value) -> String {
+    let mut fields: Vec<String> = object
+        .as_object()
+        .into_iter()
+        .flatten()
+        .map(|(name, value)| format!("\"{name}\": {value}"))
+        .collect();
+    fields.sort();
+    let escaped = |unit| {
+        char::from_u32(u32::from(unit))
+            .filter(|it| *it < '\x7f')
+            .map_or_else(|| format!("\\u{unit:04x}"), String::from)
+    };
+    format!("{{{}}}", fields.join(", ")).encode_utf16().map(escaped).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use hundi_people::rupees;
+
+    #[test]
+    fn a_sum_is_read_exactly_or_not_at_all() {
+        for (written, read) in [
+            ("19.99", 1_999),
+            ("0.07", 7),
+            ("1.10", 110),
+            ("100", 10_000),
+            ("100.000", 10_000),
+            ("1.5E+2", 15_000),
+            ("25e-2", 25),
+            ("0.0", 0),
+        ] {
+            assert_eq!(minor(written, rupees()), Some(read), "{written}");
+        }
+        for written in [
+            "0.001",
+            "0.30000000000000004",
+            "1.0000000000000000001",
+            "-1",
+            "NaN",
+            "Infinity",
+            "1e400",
+            "1e-400",
+            "1e13",
+            "1e",
+            "1.2.3",
+            "",
+        ] {
+            assert_eq!(minor(written, rupees()), None, "{written}");
+        }
+    }
+
+    #[test]
+    fn every_sum_is_written_as_it_is_read() {
+        let most = Amount::MAX.minor();
+        for sum in (0..20_000).chain(most - 20_000..=most) {
+            assert_eq!(minor(&major(sum, rupees()).to_string(), rupees()), Some(sum));
+        }
+        assert_eq!(major(100_000, rupees()).to_string(), "1000.0");
+    }
+
+    #[test]
+    fn one_odd_value_leaves_the_others_readable() {
+        let all = read(br#"[NaN, -Infinity, 1e400, "a\ud83d", "\ud83d\ude00 1\\u0000\"", "\u00001", true, null, 2.50]"#).unwrap();
+        let all = all.as_array().unwrap();
+        assert_eq!(
+            all.iter().filter_map(number).collect::<Vec<_>>(),
+            ["NaN", "-Infinity", "1e400", "2.50"]
+        );
+        assert_eq!(
+            all.iter().filter_map(text).collect::<Vec<_>>(),
+            ["a\u{fffd}", "😀 1\\u0000\"", "\u{fffd}1"]
+        );
+        for broken in ["", "{", "\"a", "\"\\", "\"\\u12", "[1 2]", "\"\\ué€€\""] {
+            assert!(read(broken.as_bytes()).is_err(), "{broken}");
+        }
+    }
+}

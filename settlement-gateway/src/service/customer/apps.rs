@@ -1,0 +1,222 @@
+//! What the bank does for apps of earlier systems (docs/earlier.md). They have no device in them: they log in, pay from the
+//! account, and bring later what they have promised offline. Here is how such a customer stands, and paying.
+
+pub(crate) mod profile;
+pub(crate) mod promises;
+pub(crate) mod summary;
+pub(crate) mod tokens;
+
+use super::key::Kind;
+use super::{COMMANDS, Call, Customer, Me, read};
+use crate::clock::now;
+use crate::problem::Problem;
+use crate::register::apps::{self, Dated, Profile, TOKENS, Token};
+use crate::register::holders;
+use crate::service::money::no_funds;
+use crate::service::vouchers::cover::Cover;
+use crate::service::{Service, calls, risk};
+use crate::wire::risk::Risk;
+use hundi_api::counter::{Payment, Waited};
+use hundi_journal::account::CustomerId;
+use hundi_ledger::money::Currency;
+use hundi_node::money::show;
+use hundi_risk::DAY;
+use serde_json::json;
+use std::sync::Arc;
+use tokio::sync::MutexGuard;
+
+/// For how long a phone goes by a limit, and spends a token.
+pub(crate) const LIFE: u64 = DAY;
+/// For how long after that the bank waits for what was paid.
+const GRACE: u64 = 7 * DAY;
+/// For how long one side of a payment waits for the other.
+const WAIT: u64 = 30 * DAY;
+
+/// What an app's customer has. It is the first account.
+#[derive(Debug)]
+pub(crate) struct Purse {
+    pub(crate) account: CustomerId,
+    pub(crate) currency: Currency,
+    profile: Profile,
+    cover: Cover,
+    tokens: Vec<Token>,
+}
+
+impl Purse {
+    pub(crate) async fn of(app: &Service, me: &Customer) -> Result<Self, Problem> {
+        let (account, row) = me.account(None)?;
+        Self::at(app, *account, row.currency).await
+    }
+
+    async fn at(app: &Service, account: CustomerId, currency: Currency) -> Result<Self, Problem> {
+        let read = app.registered(move |register| {
+            Ok((apps::profile(register, &account)?, TOKENS.about(register, &account.0)?))
+        });
+        let (profile, tokens) = read.await?;
+        Ok(Self {
+            account,
+            currency,
+            profile,
+            tokens,
+            cover: Cover::of(app, account, currency).await?,
+        })
+    }
+
+    /// The sums of tokens that were reported as spent, and wait for their payees.
+    fn owed(&self) -> impl Iterator<Item = u64> {
+        self.tokens
+            .iter()
+            .filter(|it| !it.is_taken && now() < tokens::end(it))
+            .filter_map(|it| it.reported)
+    }
+
+    /// What is set aside for tokens, and is nobody else's yet.
+    pub(crate) fn spare(&self) -> u64 {
+        self.cover.left().saturating_sub(self.owed().sum())
+    }
+
+    /// The customer's money: on the account, and set aside for tokens.
+    pub(crate) fn balance(&self) -> u64 {
+        (self.cover.free + self.cover.left()).saturating_sub(self.owed().sum())
+    }
+
+    /// What was paid offline since the last tokens were issued, for a day.
+    pub(crate) fn used(&self) -> u64 {
+        self.profile.used.at(now())
+    }
+
+    /// The limit: what the score allows, and no more than there is.
+    pub(crate) fn limit(&self, risk: &Risk) -> u64 {
+        risk.allowed_minor.min(self.balance())
+    }
+}
+
+/// The currency that an app's sums are in.
+pub(crate) fn currency(me: &Customer) -> Result<Currency, Problem> {
+    Ok(me.account(None)?.1.currency)
+}
+
+/// The bank's score of a customer, with its reasons.
+pub(crate) async fn score(app: &Service, me: &Customer) -> Result<Risk, Problem> {
+    let (account, row) = me.account(None)?;
+    risk::render(app, *account, row.clone()).await
+}
+
+/// The limit for a phone to go by, and its score. What is paid within it is taken, even if the score has changed by then.
+pub(crate) async fn limit(app: &Service, me: &Customer) -> Result<(u64, Risk), Problem> {
+    let (purse, risk) = (Purse::of(app, me).await?, score(app, me).await?);
+    let (before, account) = (purse.profile.told, purse.account);
+    // Phones ask all the time, and this is written once a day.
+    let told = Dated { minor: risk.allowed_minor, until: now() + DAY + LIFE + GRACE };
+    if told.minor > before.at(now())
+        || told.minor == before.minor && told.until > before.until + DAY
+    {
+        app.registered(move |register| apps::change(register, &account, |it| it.told = told))
+            .await?;
+    }
+    Ok((purse.limit(&risk), risk))
+}
+
+/// Pays online, once for each key.
+pub(crate) async fn pay_online(
+    app: &Arc<Service>,
+    me: &Me,
+    key: &str,
+    to: CustomerId,
+    minor: u64,
+) -> Result<Payment, Problem> {
+    match pay(app, me, reference(me, key)?, (me.account(None)?.0, to), minor).await {
+        Err(refused) if refused.is_because("funds") || refused.is_because("tier") => {
+            let purse = Purse::of(app, me).await?;
+            if minor > purse.balance() {
+                return Err(no_funds());
+            }
+            if !refused.is_because("funds") {
+                return Err(refused);
+            }
+            let [free, spare] =
+                [purse.cover.free, purse.spare()].map(|it| show(it, purse.currency));
+            let detail = format!(
+                "you can pay {free} online: {spare} is set aside for paying offline, until your tokens are revoked"
+            );
+            Err(Problem::conflict(detail).because("set-aside"))
+        }
+        paid => paid,
+    }
+}
+
+/// A key pays once, online or offline.
+fn reference(payer: &Customer, key: &str) -> Result<[u8; 16], Problem> {
+    Kind::Payment.number(Some(blake3::hash(key.as_bytes()).to_hex().as_bytes()), payer)
+}
+
+/// Pays by the counter's own command, with all its checks. A rule may hold it for a review.
+async fn pay(
+    app: &Arc<Service>,
+    payer: &Me,
+    reference: [u8; 16],
+    (from, to): (CustomerId, CustomerId),
+    minor: u64,
+) -> Result<Payment, Problem> {
+    let command = COMMANDS
+        .iter()
+        .find(|it| it.path == "/v1/payments")
+        .ok_or_else(|| Problem::defect("nobody pays"))?;
+    let call = Call {
+        app: Arc::clone(app),
+        by: Arc::clone(payer),
+        at: String::new(),
+        number: Some(reference),
+    };
+    let body = json!({ "from": from.to_string(), "to": to.to_string(), "amount_minor": minor, "may_wait": true });
+    serde_json::from_slice(&calls::attempt(command, call, body.to_string().into()).await?)
+        .map_err(Problem::defect)
+}
+
+/// Fails unless the payee has the money.
+pub(crate) fn arrived(paid: &Payment) -> Result<(), Problem> {
+    match &paid.review {
+        Some(review) if review.state == Waited::Held => Err(Problem::conflict(format!(
+            "the bank looks at this payment first ({})",
+            review.reasons.join("; ")
+        ))
+        .because("held")),
+        Some(review) if review.state != Waited::Released => Err(Problem::conflict(
+            "the bank has not released this payment, and the money has returned",
+        )
+        .because("declined")),
+        _ => Ok(()),
+    }
+}
+
+/// Whether a refusal may end by itself: the phone is to bring the same again.
+pub(crate) fn may_pass(refused: &Problem) -> bool {
+    refused.is_ours()
+        || ["not-yet", "stopped", "switched-off", "too-many"]
+            .iter()
+            .any(|it| refused.is_because(it))
+}
+
+/// The owner of an open account, for a payment that this one has signed or was issued a token for.
+async fn owner(app: &Service, account: CustomerId) -> Result<Option<Me>, Problem> {
+    app.registered(move |register| {
+        let holder = holders::holder_of(register, &account)?;
+        let owner = holder.map(|it| read(register, it.key())).transpose()?.flatten();
+        Ok(owner.filter(|it| it.has(&account)).map(Arc::new))
+    })
+    .await
+}
+
+async fn turn(app: &Service, account: CustomerId) -> MutexGuard<'_, ()> {
+    app.counter.turns[usize::from(account.0[15]) % app.counter.turns.len()].lock().await
+}
+
+/// Notes that so much was paid offline.
+async fn count(app: &Service, account: CustomerId, minor: u64) -> Result<(), Problem> {
+    let add = move |it: &mut Profile| {
+        let until = Some(it.used.until).filter(|until| now() < *until).unwrap_or(now() + LIFE);
+        it.used = Dated { minor: it.used.at(now()).saturating_add(minor), until };
+        it.offline_minor = it.offline_minor.saturating_add(minor);
+    };
+    app.registered(move |register| apps::change(register, &account, add)).await
+}

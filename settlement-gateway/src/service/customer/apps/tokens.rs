@@ -1,0 +1,385 @@
+//! Tokens: vouchers that an app shows as a code, and that pay up to their sum. An app asks for new ones at every start, and goes on
+//! spending the old ones. So all of them stay good, and share one [`Cover`]; beyond that they pay as far as the account does.
+
+use super::{GRACE, LIFE, Purse, WAIT, arrived, count, owner, pay, turn};
+use crate::clock::now;
+use crate::problem::Problem;
+use crate::register::apps::{self, Dated, TOKENS, Token};
+use crate::register::feed::Notice;
+use crate::service::customer::allowed::{self, minor};
+use crate::service::customer::{Customer, open_account};
+use crate::service::deeds::micros;
+use crate::service::risk::reviews::flag;
+use crate::service::vouchers::codes::token_key;
+use crate::service::vouchers::cover::{self, Cover};
+use crate::service::{Service, amount, random, transfers};
+use crate::wire::risk::Risk;
+use crate::wire::switches::Way;
+use ed25519_dalek::SigningKey;
+use hundi_journal::account::CustomerId;
+use hundi_journal::input::{Input, Operation, OperationKind};
+use hundi_ledger::money::Currency;
+use hundi_node::money::show;
+use hundi_risk::DAY;
+use std::sync::Arc;
+
+/// Their sums in major units, and the least that a rest has to be.
+const SUMS: ([u32; 5], u32) = ([1_000, 500, 200, 100, 50], 10);
+/// Tokens that are issued at once, and that an account has open.
+const MOST: (usize, usize) = (10, 1_000);
+/// For how long money is set aside. It outlasts every token that it covers, and is renewed when it would not.
+const COVER: u64 = LIFE + GRACE + 6 * DAY;
+
+/// When a token was issued, Unix seconds.
+pub(crate) fn issued(token: &Token) -> u64 {
+    token.made / 1_000_000
+}
+
+/// Until when its payee can bring it.
+pub(super) fn end(token: &Token) -> u64 {
+    issued(token) + if token.reported.is_some() || token.is_taken { WAIT } else { LIFE + GRACE }
+}
+
+/// The key that signs them. What it signs is the door's.
+pub(crate) async fn key(app: &Service) -> Result<SigningKey, Problem> {
+    token_key(app).await
+}
+
+/// The largest first, as far as they reach.
+fn sums(mut left: u64, currency: Currency) -> Vec<u64> {
+    let mut sums = Vec::new();
+    while sums.len() < MOST.0 && left >= minor(SUMS.1, currency) {
+        let sum =
+            SUMS.0.iter().map(|it| minor(*it, currency)).find(|it| *it <= left).unwrap_or(left);
+        sums.push(sum);
+        left -= sum;
+    }
+    sums
+}
+
+impl Purse {
+    /// Those of the last tokens that can still be spent.
+    pub(crate) fn active(&self) -> Vec<&Token> {
+        let last =
+            self.tokens.iter().map(|it| it.made).max().filter(|it| *it > self.profile.revoked);
+        let is_good = |it: &&Token| {
+            Some(it.made) == last
+                && it.reported.is_none()
+                && !it.is_taken
+                && now() < issued(it) + LIFE
+        };
+        let mut active: Vec<_> = self.tokens.iter().filter(is_good).collect();
+        active.sort_by_key(|it| std::cmp::Reverse(it.minor));
+        active
+    }
+}
+
+/// Issues tokens within the limit, and sets their money aside. Unless a sum is `wanted` they take half of the money at most: the
+/// other half is for paying online.
+pub(crate) async fn issue(
+    app: &Service,
+    me: &Customer,
+    risk: &Risk,
+    wanted: Option<u64>,
+    key: &SigningKey,
+) -> Result<Vec<Token>, Problem> {
+    if risk.allowed_minor == 0 {
+        return Err(Problem::forbidden("your score allows no payments offline: ask your bank")
+            .because("no-limit"));
+    }
+    let account = me.account(None)?.0;
+    allowed::is_on(app, me, account, Way::Online).await?;
+    let _turn = turn(app, account).await;
+    let purse = Purse::of(app, me).await?;
+    let at_once = me.payment_max().map_or(u64::MAX, |it| minor(it, purse.currency));
+    let most = wanted.unwrap_or(purse.balance() / 2).min(purse.limit(risk)).min(at_once);
+    let (open, over): (Vec<&Token>, Vec<_>) = purse.tokens.iter().partition(|it| now() < end(it));
+    let unspent = open.iter().filter(|it| it.reported.is_none() && !it.is_taken).count();
+    let sums = if unspent < MOST.1 { sums(most, purse.currency) } else { Vec::new() };
+    if !sums.is_empty() {
+        set_aside(app, me, &purse.cover, sums.iter().copied().chain(purse.owed()).sum(), at_once)
+            .await?;
+    }
+    // Later than whatever was issued or revoked before, by whichever clock.
+    let last = purse.tokens.iter().map(|it| it.made).fold(purse.profile.revoked, u64::max);
+    let (made, key) = (micros().max(last + 1), key.verifying_key().to_bytes());
+    let token = |minor| {
+        Ok(Token {
+            id: random()?,
+            account: account.0,
+            minor,
+            made,
+            nonce: random()?,
+            key,
+            reported: None,
+            is_taken: false,
+        })
+    };
+    let tokens: Vec<Token> = sums.into_iter().map(token).collect::<Result<_, Problem>>()?;
+    let mut all: Vec<_> = over.iter().map(|it| TOKENS.forgetting(&it.id)).collect();
+    let is_used = purse.used() > 0;
+    app.registered(move |register| {
+        for token in &tokens {
+            all.push(TOKENS.adding(&token.id, Some(account.0), token)?);
+        }
+        register.change(&all)?;
+        if is_used {
+            apps::change(register, &account, |it| it.used = Dated::default())?;
+        }
+        Ok(tokens)
+    })
+    .await
+}
+
+/// Has so much set aside for as long as a new token can come, and gives back what ends earlier.
+async fn set_aside(
+    app: &Service,
+    me: &Customer,
+    cover: &Cover,
+    needed: u64,
+    at_once: u64,
+) -> Result<(), Problem> {
+    let lasting = cover.lasting(now() + LIFE + GRACE);
+    let (lacking, mut ending) =
+        (needed.saturating_sub(lasting).min(at_once), cover.left() - lasting);
+    if lacking > cover.free {
+        cover.release(app, std::mem::take(&mut ending)).await?;
+    }
+    if lacking > 0 {
+        cover.fill(app, me, lacking, now() + COVER).await?;
+    }
+    cover.release(app, ending).await
+}
+
+/// Makes all tokens void that were not reported as spent, and puts their money back. Returns how many were active.
+pub(crate) async fn revoke(app: &Service, me: &Customer) -> Result<usize, Problem> {
+    let _turn = turn(app, me.account(None)?.0).await;
+    let purse = Purse::of(app, me).await?;
+    cover::void(app, purse.account).await?;
+    purse.cover.release(app, purse.spare()).await?;
+    Ok(purse.active().len())
+}
+
+/// What payer or payee says of a token.
+#[derive(Debug)]
+pub(crate) struct Spent {
+    pub(crate) token: Option<[u8; 16]>,
+    pub(crate) nonce: Option<[u8; 16]>,
+    pub(crate) payer: Option<CustomerId>,
+    /// A payer who has only shown a code does not know it.
+    pub(crate) payee: Option<CustomerId>,
+    pub(crate) minor: u64,
+}
+
+/// What has become of that.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Redeemed {
+    /// The payee has the money.
+    Paid,
+    /// The money waits for whoever brings the token.
+    Reported,
+    /// The payee has the money that has waited.
+    Collected,
+    /// The bank knew it already.
+    Before,
+    /// Nothing: the token pays only so much.
+    Above(u64),
+}
+
+fn refused(code: &'static str, detail: impl ToString) -> Problem {
+    Problem::conflict(detail).because(code)
+}
+
+fn used() -> Problem {
+    refused("token-used", "this token has paid something else")
+}
+
+/// Takes what somebody says of a token, if it comes with the bank's signature. The first payee gets what it claims, and never more
+/// than the payer has reported.
+pub(crate) async fn redeem(
+    app: &Arc<Service>,
+    me: &Customer,
+    spent: &Spent,
+    is_signed: impl Fn(&Token) -> bool,
+) -> Result<Redeemed, Problem> {
+    let unknown = || refused("no-token", "the bank has no such token, or has it no more");
+    let id = spent.token.ok_or_else(unknown)?;
+    let account = CustomerId(
+        app.registered(move |register| TOKENS.get(register, &id))
+            .await?
+            .ok_or_else(unknown)?
+            .account,
+    );
+    let _turn = turn(app, account).await;
+    let row =
+        app.registered(move |register| register.account(&account)).await?.ok_or_else(unknown)?;
+    let purse = Purse::at(app, account, row.currency).await?;
+    let token = purse.tokens.iter().find(|it| it.id == id).ok_or_else(unknown)?;
+    let is_paid = transfers::made(app, id).await?.is_some();
+    let is_own = spent.nonce == Some(token.nonce) && spent.payer == Some(account);
+    if !is_signed(token) || !is_own && !is_paid && token.reported.is_none() {
+        return Err(refused("token-forged", "this is not the token that the bank has signed"));
+    }
+    if !me.has(&account) && spent.payee.is_none_or(|it| !me.has(&it)) {
+        return Err(refused("not-yours", "only its payer or its payee hands a payment in"));
+    }
+    if !is_own {
+        return Err(used());
+    }
+    if spent.minor > token.minor {
+        return Ok(Redeemed::Above(token.minor));
+    }
+    if is_paid {
+        return again(app, &purse, token, spent).await;
+    }
+    if token.reported.is_none() && token.made <= purse.profile.revoked {
+        return Err(refused("token-revoked", "this token was revoked"));
+    }
+    if now() >= end(token) {
+        return Err(refused("token-late", "this token has ended, and its money has returned"));
+    }
+    match (spent.payee, token.reported) {
+        (Some(payee), _) => take(app, &purse, token, (payee, spent.minor)).await,
+        (None, Some(reported)) => {
+            (reported == spent.minor).then_some(Redeemed::Before).ok_or_else(used)
+        }
+        (None, None) => {
+            keep(app, token, Token { reported: Some(spent.minor), ..token.clone() }).await?;
+            count(app, account, spent.minor).await.map(|()| Redeemed::Reported)
+        }
+    }
+}
+
+async fn keep(app: &Service, before: &Token, new: Token) -> Result<(), Problem> {
+    let before = before.clone();
+    app.registered(move |register| TOKENS.swap(register, &new.id, &before, &new).map(drop)).await
+}
+
+/// Pays the first payee.
+async fn take(
+    app: &Arc<Service>,
+    purse: &Purse,
+    token: &Token,
+    (to, claimed): (CustomerId, u64),
+) -> Result<Redeemed, Problem> {
+    let (from, currency, minor) =
+        (purse.account, purse.currency, token.reported.map_or(claimed, |it| it.min(claimed)));
+    if to == from || open_account(app, to).await?.is_none_or(|it| it.currency != currency) {
+        return Err(refused(
+            "no-payee",
+            "the payee needs an open account of its own, in the token's currency",
+        ));
+    }
+    let covered = purse.cover.left().min(purse.spare() + token.reported.unwrap_or(0));
+    let mut has_arrived = Ok(());
+    if minor <= covered {
+        // That money has passed all checks when it was set aside.
+        let paid = Operation {
+            kind: OperationKind::Transfer { from, to },
+            currency,
+            amount: amount(minor)?,
+            reference: token.id,
+        };
+        let mut all = purse.cover.releasing(minor)?;
+        all.push(Input::Operate(paid));
+        app.bank.handle(all).await.map_err(cover::changed)?;
+    } else {
+        let payer = owner(app, from)
+            .await?
+            .filter(|it| !it.is_paused && minor <= covered + purse.cover.free);
+        let payer = payer
+            .ok_or_else(|| refused("not-yet", "the payer's account does not cover this yet"))?;
+        purse.cover.release(app, minor.saturating_sub(purse.cover.free)).await?;
+        has_arrived = arrived(&pay(app, &payer, token.id, (from, to), minor).await?);
+    }
+    keep(app, token, Token { is_taken: true, ..token.clone() }).await?;
+    if token.reported.is_none() {
+        count(app, from, minor).await?;
+    }
+    has_arrived?;
+    match token.reported {
+        Some(reported) if reported < claimed => {
+            Err(disputed(app, purse, token, to, [reported, claimed, minor]).await?)
+        }
+        Some(_) => Ok(Redeemed::Collected),
+        None => Ok(Redeemed::Paid),
+    }
+}
+
+/// Compares what somebody says with what the token has paid.
+async fn again(
+    app: &Service,
+    purse: &Purse,
+    token: &Token,
+    spent: &Spent,
+) -> Result<Redeemed, Problem> {
+    if !token.is_taken {
+        keep(app, token, Token { is_taken: true, ..token.clone() }).await?;
+    }
+    let paid = transfers::read(app, token.id).await?;
+    let (to, minor) = (paid.to.parse().map_err(Problem::defect)?, paid.amount_minor);
+    match spent.payee {
+        Some(other) if other != to => {
+            let accounts = [purse.account, to, other].map(|it| it.to_string()).into();
+            let notice = Notice {
+                kind: "voucher.again".to_owned(),
+                id: paid.id,
+                accounts,
+                made: micros(),
+                after: app.monitor.events(),
+            };
+            // Each is written to the bank's disk.
+            if app.counter.is_refused(&other.to_string()) {
+                app.registered(move |register| register.change(&[notice.adding()?])).await?;
+                app.monitor.happened.notify_one();
+            }
+            Err(used())
+        }
+        None if spent.minor < minor => {
+            Err(disputed(app, purse, token, to, [spent.minor, minor, minor]).await?)
+        }
+        Some(_) if spent.minor > minor && token.reported == Some(minor) => {
+            Err(disputed(app, purse, token, to, [minor, spent.minor, minor]).await?)
+        }
+        Some(_) if spent.minor != minor => Err(used()),
+        _ => arrived(&paid).map(|()| Redeemed::Before),
+    }
+}
+
+/// Nothing signs the sum, so nobody knows who is right: the staff gets a review, and whoever asks this refusal.
+async fn disputed(
+    app: &Service,
+    purse: &Purse,
+    token: &Token,
+    payee: CustomerId,
+    sums: [u64; 3],
+) -> Result<Problem, Problem> {
+    let [said, claimed, paid] = sums.map(|it| show(it, purse.currency));
+    let detail = format!("the payer says {said} and the payee {claimed}; {paid} was paid");
+    // The token's own id may be that of a held payment's review.
+    let id = blake3::derive_key("hundi 2026 disputed token", &token.id);
+    flag(
+        app,
+        std::array::from_fn(|at| id[at]),
+        payee,
+        format!("Payment {} by a token: {detail}", CustomerId(token.id)),
+    )
+    .await?;
+    Ok(refused("disputed", detail))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use hundi_people::rupees;
+
+    #[test]
+    fn the_largest_sums_come_first_and_a_small_rest_is_none() {
+        let of = |minor| sums(minor, rupees());
+        assert_eq!(of(500_000), [100_000; 5]);
+        assert_eq!(of(150_000), [100_000, 50_000]);
+        assert_eq!(of(49_950), [20_000, 20_000, 5_000, 4_950]);
+        assert_eq!((of(5_999), of(999)), (vec![5_000], vec![]));
+        assert_eq!(of(5_000_000), [100_000; 10]);
+    }
+}

@@ -1,0 +1,146 @@
+//! Payments that the app has promised offline.
+
+use super::{App, at_bank, new, with};
+use crate::events::text;
+use data_encoding::HEXLOWER;
+use ed25519_dalek::{Signer, SigningKey};
+use serde_json::{Value, json};
+
+const SYNC: &str = "/api/offline/sync";
+
+#[tokio::test(flavor = "multi_thread")]
+async fn nobody_spends_the_money_of_another_or_pays_twice() {
+    at_bank(|bank| {
+        let (asha, bob, shop) = (bank.user("asha", 1_000), bank.user("bob", 10), bank.shop("chai"));
+        assert!(bob.sync(&asha.blob(&bob, 77.0)).starts_with("pending"));
+        let blob = asha.blob(&shop, 100.0);
+        assert_eq!(bob.sync(&blob), "rejected: Only its payer or its payee hands a payment in");
+        // A claim under the payer's nonce spoils nothing.
+        assert!(shop.sync(&with(&blob, "amount", 400)).starts_with("pending"));
+        let all = std::thread::scope(|all| {
+            [0; 6].map(|_| all.spawn(|| asha.sync(&blob))).map(|it| it.join().unwrap())
+        });
+        assert_eq!(all.iter().filter(|it| *it == "accepted: Settled").count(), 1, "{all:?}");
+        for app in [&asha, &shop] {
+            for same in [with(&blob, "nonce", new()), with(&blob, "id", new())] {
+                assert_eq!(app.sync(&same), "duplicate: Already processed");
+            }
+            assert_eq!(
+                app.sync(&with(&blob, "amount", 400)),
+                "rejected: Nonce already used for another payment"
+            );
+        }
+        assert_eq!(
+            bob.sync(&with(&blob, "receiver_id", &*bob.id)),
+            "rejected: Nonce already used for another payment"
+        );
+        // Nobody takes another payer's nonce away.
+        assert_eq!(
+            bob.sync(&with(&bob.blob(&shop, 1.0), "nonce", blob["nonce"].clone())),
+            "accepted: Settled"
+        );
+        assert_eq!([&asha, &bob, &shop].map(|it| bank.booked(it)), [90_000, 900, 10_100]);
+
+        // The payee hears of a refusal, and a payer who has put money in can still pay.
+        let large = bob.blob(&shop, 50.0);
+        assert_eq!(bob.sync(&large), "rejected: Insufficient balance");
+        assert_eq!(shop.sync(&large), "rejected: The bank has refused this payment to its payer");
+        bank.on(&bob, "fund", &json!({ "amount_minor": 5_000 }));
+        assert_eq!(
+            [bob.sync(&large), shop.sync(&large)],
+            ["accepted: Settled", "duplicate: Already processed"]
+        );
+        assert_eq!(
+            asha.sync(&asha.blob(&shop, 500.01)),
+            "rejected: This is more than the offline limit of 500.00 INR"
+        );
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_bad_item_spoils_no_other() {
+    at_bank(|bank| {
+        let (asha, shop) = (bank.user("asha", 1_000), bank.shop("chai"));
+        assert_eq!(asha.post(SYNC, &json!({}))["results"], json!([]));
+        let of = |name, value: Value| with(&asha.blob(&shop, 1.0), name, value).to_string();
+        let sum = |written| of("amount", "SUM".into()).replace("\"SUM\"", written);
+        let bad =
+            ["NaN", "-Infinity", "-1000", "0", "0.005", "1e400", "\"5\"", "null", "true", "[1]"]
+                .map(sum);
+        let others = [
+            "\"text\"".to_owned(),
+            "null".to_owned(),
+            of("sender_id", new().into()),
+            of("receiver_id", new().into()),
+            of("nonce", Value::Null),
+        ];
+        let half = of("status", "HALF".into()).replace("HALF", "\\ud83d");
+        let items = [&[sum("0.29")][..], &bad, &others, &[half, sum("1.5e1")]].concat();
+        let (status, answer, _) =
+            asha.send("POST", SYNC, &format!("{{\"blobs\": [{}]}}", items.join(",")));
+        let said: Vec<_> =
+            answer["results"].as_array().unwrap().iter().map(|it| text(&it["message"])).collect();
+        let rest = [
+            "Sender not found",
+            "Receiver not found",
+            "A payment needs a nonce",
+            "Settled",
+            "Settled",
+        ];
+        assert_eq!(
+            (status, said),
+            (200, [&["Settled"][..], &["Invalid amount"; 12], &rest].concat())
+        );
+        assert_eq!((bank.booked(&asha), bank.booked(&shop)), (98_371, 1_629));
+    })
+    .await;
+}
+
+fn signed(blob: &Value, key: &SigningKey) -> Value {
+    let fields = ["amount", "id", "nonce", "receiver_id", "sender_id", "timestamp"]
+        .map(|it| format!("\"{it}\": {}", blob[it]));
+    with(
+        blob,
+        "device_signature",
+        HEXLOWER.encode(&key.sign(format!("{{{}}}", fields.join(", ")).as_bytes()).to_bytes()),
+    )
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_signature_of_the_payers_phone_counts_until_its_logins_end() {
+    at_bank(|bank| {
+        let (asha, shop, keys) = (
+            bank.user("asha", 1_000),
+            bank.shop("chai"),
+            [1, 2].map(|it| SigningKey::from_bytes(&[it; 32])),
+        );
+        let add = |app: &App, key: &[u8; 32]| {
+            app.ask("POST", "/api/auth/device-key", &json!({ "public_key": HEXLOWER.encode(key) }))
+                .0
+        };
+        assert_eq!(
+            [
+                add(&asha, keys[0].verifying_key().as_bytes()),
+                add(&shop, keys[1].verifying_key().as_bytes()),
+                add(&asha, &[0; 32])
+            ],
+            [200, 200, 400]
+        );
+        let blob = signed(&asha.blob(&shop, 25.0), &keys[0]);
+        for forged in
+            [with(&blob, "amount", 250.0), with(&blob, "nonce", new()), signed(&blob, &keys[1])]
+        {
+            assert!(shop.sync(&forged).starts_with("pending"));
+            assert_eq!(asha.sync(&forged), "rejected: No phone of yours has signed this");
+        }
+        assert_eq!(
+            [shop.sync(&blob), asha.sync(&blob)],
+            ["accepted: Settled", "duplicate: Already processed"]
+        );
+        bank.counter.with_token(&asha.token).ok("/v1/logins/end", &json!({}));
+        assert!(shop.sync(&signed(&asha.blob(&shop, 25.0), &keys[0])).starts_with("pending"));
+        assert_eq!((bank.booked(&asha), bank.booked(&shop)), (97_500, 2_500));
+    })
+    .await;
+}

@@ -1,0 +1,292 @@
+//! Tokens: issuing, spending, revoking.
+
+use super::{App, Bank, ahead, at_bank, new, online, with};
+use crate::events::{all, text};
+use data_encoding::HEXLOWER;
+use ed25519_dalek::{Signature, Signer, SigningKey, VerifyingKey};
+use serde_json::{Value, json};
+
+const REQUEST: &str = "/api/tokens/request";
+const SYNC: &str = "/api/sync/transactions";
+const SETTLED: &str = "settled: Transaction settled";
+const COLLECTED: &str = "settled: Transaction updated with merchant info";
+const DUPLICATE: &str = "duplicate: Transaction already processed";
+const CONSUMED: &str = "failed: Token already consumed";
+const FORGED: &str = "failed: Token signature verification failed";
+
+impl App {
+    fn tokens(&self, amount: Option<f64>) -> Vec<Value> {
+        self.post(REQUEST, &json!({ "requested_amount": amount }))["tokens"]
+            .as_array()
+            .unwrap()
+            .clone()
+    }
+
+    /// Hands one in: its status and message, or nothing if it is to come again.
+    fn hand_in(&self, item: &Value) -> String {
+        let answer = self.post(SYNC, &json!({ "transactions": [item] }));
+        let Some(result) = answer["results"].get(0) else { return String::new() };
+        assert_eq!([&result["token_id"], &result["nonce"]], [&item["token_id"], &item["nonce"]]);
+        format!("{}: {}", text(&result["status"]), text(&result["message"]))
+    }
+}
+
+/// What the app keeps of a code: the payer's copy has no payee.
+fn spent(token: &Value, to: Option<&App>, amount: f64) -> Value {
+    json!({
+        "token_id": token["token_id"], "sender_id": token["user_id"], "receiver_id": to.map(|it| &it.id), "receiver_name": "Merchant",
+        "amount": amount, "nonce": token["nonce"], "signature": token["signature"], "device_timestamp": "2026-12-26T18:30:00.123",
+    })
+}
+
+fn canonical(token: &Value) -> String {
+    let names = ["amount", "expires_at", "issued_at", "nonce", "token_id", "user_id"];
+    format!("{{{}}}", names.map(|it| format!("\"{it}\": {}", token[it])).join(", "))
+}
+
+fn amounts(tokens: &[Value]) -> Vec<f64> {
+    tokens.iter().map(|it| it["amount"].as_f64().unwrap()).collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn tokens_are_signed_and_their_money_is_set_aside_once() {
+    at_bank(|bank| {
+        let (asha, shop) = (bank.user("asha", 2_000), bank.shop("chai"));
+        let answer = asha.post(REQUEST, &json!({ "requested_amount": 385.5 }));
+        let (first, bytes) = (answer["tokens"].as_array().unwrap(), |it| HEXLOWER.decode(text(it).as_bytes()).unwrap());
+        assert_eq!(amounts(first), [200.0, 100.0, 50.0, 35.5]);
+        assert_eq!([&answer["offline_limit"], &answer["offline_limit_remaining"], &answer["risk_factors"]["days_since_registration"]], [385.5, 385.5, 60.0]);
+        assert_eq!(answer["public_key"], bank.app.get("/api/public-key")["public_key"]);
+        let key = VerifyingKey::try_from(&bytes(&answer["public_key"])[..]).unwrap();
+        for token in first {
+            let fields = ["amount", "expires_at", "issued_at", "nonce", "token_id", "user_id"].map(|it| format!("\"{it}\": {}", token[it]));
+            key.verify_strict(format!("{{{}}}", fields.join(", ")).as_bytes(), &Signature::from_slice(&bytes(&token["signature"])).unwrap()).unwrap();
+            assert!(token["user_id"] == *asha.id && bytes(&token["nonce"]).len() == 16 && (80_000..=86_400).contains(&ahead(&token["expires_at"])));
+        }
+        let active = asha.get("/api/tokens/active");
+        assert_eq!((&active["tokens"], &active["count"]), (&answer["tokens"], &json!(4)));
+
+        // Every start of the app brings new ones, and takes no more money.
+        let later = [None, Some(0.0), Some(9_000.0)].map(|it| asha.tokens(it));
+        assert!(later.iter().all(|it| amounts(it) == [500.0]) && later[0][0]["token_id"] != later[1][0]["token_id"]);
+        assert_eq!(asha.get("/api/tokens/active")["tokens"], json!(later[2]));
+        assert_eq!((bank.booked(&asha), asha.balance()), (150_000, json!(2_000.0)));
+        asha.refused(REQUEST, &json!({ "requested_amount": -1 }), 400, "Invalid amount");
+        let detail = "You can pay 1500.00 INR online: 500.00 INR is set aside for paying offline, until your tokens are revoked";
+        asha.refused("/api/payments/online", &online(&shop, 1_600.0), 400, detail);
+        asha.pay(&shop, 1_500.0);
+        assert_eq!(shop.hand_in(&spent(&first[0], Some(&shop), 200.0)), SETTLED);
+        // Beyond what is set aside a token waits for the account.
+        let beyond = spent(&later[0][0], Some(&shop), 400.0);
+        assert_eq!(shop.hand_in(&beyond), "");
+        bank.on(&asha, "fund", &json!({ "amount_minor": 10_000 }));
+        assert_eq!([shop.hand_in(&beyond), shop.hand_in(&beyond)], [SETTLED, DUPLICATE]);
+        assert_eq!([asha.balance(), shop.balance()], [0.0, 2_100.0]);
+        assert_eq!(asha.tokens(None), [] as [Value; 0]);
+
+        // Who has little can still pay online, and all of it offline.
+        let poor = bank.user("ravi", 300);
+        assert_eq!(amounts(&poor.tokens(None)), [100.0, 50.0]);
+        poor.pay(&shop, 100.0);
+        assert_eq!(poor.sync(&poor.blob(&shop, 200.0)), "accepted: Settled");
+        assert_eq!(poor.get("/api/dashboard/user")["total_spent"], 300.0);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_token_pays_once_whoever_is_first() {
+    at_bank(|bank| {
+        let (asha, shop, other) = (bank.user("asha", 2_000), bank.shop("chai"), bank.shop("store"));
+        let tokens = asha.tokens(Some(450.0));
+        let (own, shops) = (spent(&tokens[0], None, 120.0), spent(&tokens[0], Some(&shop), 120.0));
+        assert_eq!([asha.hand_in(&own), asha.hand_in(&own)], [SETTLED, DUPLICATE]);
+        let status = asha.get("/api/sync/status");
+        assert_eq!(
+            ["balance", "offline_limit_used", "pending_transactions", "active_tokens"]
+                .map(|it| status[it].as_f64().unwrap()),
+            [1_880.0, 120.0, 1.0, 2.0]
+        );
+        assert_eq!(
+            [shop.hand_in(&shops), shop.hand_in(&shops), asha.hand_in(&own)],
+            [COLLECTED, DUPLICATE, DUPLICATE]
+        );
+        assert_eq!(
+            [
+                shop.hand_in(&with(&shops, "nonce", new())),
+                other.hand_in(&with(&shops, "receiver_id", &*other.id))
+            ],
+            [CONSUMED; 2]
+        );
+        assert_eq!(
+            all(&bank.staff, "0", 500).iter().filter(|it| it["type"] == "voucher.again").count(),
+            1
+        );
+
+        let both = std::thread::scope(|all| {
+            [&shop, &other]
+                .map(|app| all.spawn(|| app.hand_in(&spent(&tokens[1], Some(app), 80.0))))
+                .map(|it| it.join().unwrap())
+        });
+        assert!(both == [SETTLED, CONSUMED] || both == [CONSUMED, SETTLED], "{both:?}");
+        assert_eq!(asha.hand_in(&spent(&tokens[1], None, 80.0)), DUPLICATE);
+        // The change stays the payer's.
+        assert_eq!(
+            (asha.balance(), bank.booked(&shop) + bank.booked(&other)),
+            (json!(1_800.0), 20_000)
+        );
+        let board = asha.get("/api/dashboard/user");
+        assert_eq!([&board["total_spent"], &board["total_offline_spent"]], [200.0; 2]);
+        assert_eq!(
+            (
+                board["recent_transactions"].as_array().unwrap().len(),
+                &board["recent_transactions"][1]["token_id"]
+            ),
+            (2, &tokens[0]["token_id"])
+        );
+        assert_eq!(asha.get("/api/payments/credits")["credits"], json!([]));
+        assert_eq!(
+            (asha.tokens(None).len(), &asha.get("/api/auth/me")["offline_limit_used"]),
+            (1, &json!(0.0))
+        );
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_claim_makes_money_or_takes_more_than_the_payer_says() {
+    at_bank(|bank| {
+        let (asha, bob, shop) = (bank.user("asha", 2_000), bank.user("bob", 10), bank.shop("chai"));
+        let tokens = asha.tokens(Some(450.0));
+        let good = spent(&tokens[0], Some(&shop), 10.0);
+        let wrong = [
+            (with(&good, "token_id", new()), "failed: Original token not found"),
+            (with(&good, "signature", tokens[1]["signature"].clone()), FORGED),
+            (with(&good, "signature", "x"), FORGED),
+            (with(&good, "nonce", new()), FORGED),
+            (with(&good, "sender_id", &*bob.id), FORGED),
+            (with(&good, "amount", -1_000), "failed: Invalid amount"),
+            (with(&good, "amount", 0.001), "failed: Invalid amount"),
+            (with(&good, "amount", 99_999), "failed: Amount 99999.0 exceeds token limit 200.0"),
+            (with(&good, "receiver_id", &*bob.id), "failed: Only its payer or its payee hands a payment in"),
+            (with(&good, "receiver_id", Value::Null), "failed: Only its payer or its payee hands a payment in"),
+        ];
+        for (item, said) in &wrong {
+            assert_eq!(shop.hand_in(item), *said);
+        }
+        assert_eq!(asha.hand_in(&with(&good, "receiver_id", new())), "failed: Receiver not found");
+        let answer = shop.post(SYNC, &json!({ "transactions": [wrong[0].0, "text", { "amount": null }, good, good] }));
+        assert_eq!((&answer["settled_count"], &answer["failed_count"], &answer["results"][4]["status"]), (&json!(1), &json!(3), &json!("duplicate")));
+        assert_eq!([json!({}), json!({ "transactions": [{}] }), json!({ "transactions": [] })].map(|it| shop.ask("POST", SYNC, &it).0), [422, 422, 200]);
+
+        assert_eq!(asha.hand_in(&spent(&tokens[1], None, 1.0)), SETTLED);
+        for _ in 0..2 {
+            assert_eq!(shop.hand_in(&spent(&tokens[1], Some(&shop), 200.0)), "fraud_flagged: Transaction flagged: the payer says 1.00 INR and the payee 200.00 INR; 1.00 INR was paid");
+        }
+        assert_eq!(shop.hand_in(&spent(&tokens[2], Some(&shop), 50.0)), SETTLED);
+        assert!(asha.hand_in(&spent(&tokens[2], None, 5.0)).starts_with("fraud_flagged"));
+        assert_eq!(bank.staff.read("/v1/reviews")["reviews"].as_array().unwrap().len(), 2);
+        assert_eq!([asha.balance(), bob.balance(), shop.balance()], [1_939.0, 10.0, 61.0]);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn owner_and_desk_revoke_what_was_not_reported_as_spent() {
+    at_bank(|bank| {
+        let (asha, shop) = (bank.user("asha", 2_000), bank.shop("chai"));
+        let tokens = asha.tokens(Some(450.0));
+        assert_eq!(asha.hand_in(&spent(&tokens[0], None, 70.0)), SETTLED);
+        assert_eq!(
+            asha.post("/api/tokens/revoke", &json!({})),
+            json!({ "message": "Revoked 2 tokens", "revoked_count": 2 })
+        );
+        assert_eq!(
+            (bank.booked(&asha), &asha.get("/api/tokens/active")["count"]),
+            (193_000, &json!(0))
+        );
+        let take = |token| shop.hand_in(&spent(token, Some(&shop), 70.0));
+        assert_eq!(
+            [take(&tokens[1]), take(&tokens[0])],
+            ["failed: Token has been revoked", COLLECTED]
+        );
+
+        // The money is a sheet without a code, and takes none of the customer's five.
+        let tokens = asha.tokens(None);
+        let own = bank.counter.with_token(&asha.token).read("/v1/vouchers");
+        assert_eq!(
+            [&own["sheets"][0]["state"], &own["sheets"][1]["state"], &own["sheets"][0]["vouchers"]],
+            [&json!("open"), &json!("ended"), &Value::Null]
+        );
+        bank.staff.ok(&format!("/v1/vouchers/{}/stop", own["sheets"][0]["sheet"]), &json!({}));
+        assert_eq!(
+            (take(&tokens[0]), bank.booked(&asha)),
+            ("failed: Token has been revoked".to_owned(), 193_000)
+        );
+    })
+    .await;
+}
+
+impl Bank {
+    /// Has tokens, and the sheets behind them, be so many days older. Their times are signed, so they get another key.
+    fn age(&self, days: i64, tokens: &mut [Value]) {
+        let key = SigningKey::from_bytes(&[1; 32]);
+        for token in tokens {
+            for time in ["issued_at", "expires_at"] {
+                let at = text(&token[time]).parse::<jiff::Timestamp>().unwrap();
+                token[time] = (at - jiff::SignedDuration::from_hours(24 * days)).to_string().into();
+            }
+            token["signature"] =
+                HEXLOWER.encode(&key.sign(canonical(token).as_bytes()).to_bytes()).into();
+        }
+        let register = rusqlite::Connection::open(&self.register).unwrap();
+        let signed =
+            "UPDATE drawer SET body = json_set(body, '$.key', json(?1)) WHERE kind = 'token'";
+        register.execute(signed, [json!(key.verifying_key().to_bytes()).to_string()]).unwrap();
+        for (kind, field, unit) in [
+            ("token", "$.made", 1_000_000),
+            ("voucher sheet", "$.until", 1),
+            ("hold", "$.until", 1),
+        ] {
+            let older = "UPDATE drawer SET body = json_set(body, ?1, json_extract(body, ?1) - ?2) WHERE kind = ?3";
+            assert!(register.execute(older, (field, days * 86_400 * unit, kind)).unwrap() > 0);
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_shop_has_a_week_and_then_the_money_returns() {
+    at_bank(|bank| {
+        let (asha, shop) = (bank.user("asha", 2_000), bank.shop("chai"));
+        let mut tokens = asha.tokens(Some(450.0));
+        let take = |token: &Value| shop.hand_in(&spent(token, Some(&shop), 50.0));
+        assert_eq!(asha.hand_in(&spent(&tokens[2], None, 50.0)), SETTLED);
+        bank.age(7, &mut tokens);
+        assert_eq!(
+            (&asha.get("/api/tokens/active")["count"], &*take(&tokens[0])),
+            (&json!(0), SETTLED)
+        );
+        // New ones get money that lasts as long as they do, in the place of the old.
+        tokens.extend(asha.tokens(None));
+        assert_eq!(
+            (
+                bank.booked(&asha),
+                bank.staff.read("/v1/vouchers")["sheets"].as_array().unwrap().len()
+            ),
+            (140_000, 1)
+        );
+        bank.age(2, &mut tokens);
+        assert_eq!(take(&tokens[1]), "failed: Token has expired");
+        bank.age(13, &mut tokens);
+        crate::gateway::until(&bank.staff, &format!("/v1/accounts/{}", asha.account()), |it| {
+            it["balance_minor"] == 195_000
+        });
+        assert_eq!([take(&tokens[3]), take(&tokens[2])], ["failed: Token has expired", COLLECTED]);
+        asha.tokens(None);
+        assert_eq!(
+            (&*take(&tokens[1]), asha.balance()),
+            ("failed: Original token not found", json!(1_900.0))
+        );
+    })
+    .await;
+}
