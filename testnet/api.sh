@@ -52,6 +52,11 @@ parameters = { id = "$account" }
 include-path = "/v1/grants/{author}"
 parameters = { author = "$author" }
 
+# A wrong item fails by itself, and does not refuse its batch.
+[[operations]]
+include-path = "/api/sync/transactions"
+checks.negative_data_rejection.enabled = false
+
 # A blank body is none there, as in earlier releases; OpenAPI has no words for that.
 [[operations]]
 include-path-regex = "^/v1/(resume|requests/.*/accept)$"

@@ -5,10 +5,10 @@ mod fastapi;
 mod json;
 mod payapp;
 
-use crate::people::{count, let_in, store_answers};
+use crate::people::{BODY_BYTES_MAX, count, let_in, store_answers};
 use crate::service::Service;
 use axum::Router;
-use axum::extract::Request;
+use axum::extract::{DefaultBodyLimit, Request};
 use axum::middleware::{self, Next};
 use hundi_node::api::guard;
 use std::fmt;
@@ -47,6 +47,7 @@ impl Earlier {
     /// Its routes, behind what every door for people has.
     pub(crate) fn router(self, app: &Arc<Service>) -> Router {
         let routes = (self.routes)()
+            .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
             .layer(middleware::from_fn_with_state(Arc::clone(&app.monitor), store_answers))
             .layer(middleware::from_fn_with_state(Arc::clone(app), let_in))
             .layer(middleware::from_fn(guard::read_whole))

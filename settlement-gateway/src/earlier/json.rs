@@ -98,7 +98,7 @@ pub(super) fn bytes<const N: usize>(text: &str) -> Option<[u8; N]> {
 
 /// Reads a UUID, with its dashes or without.
 pub(super) fn id(text: &str) -> Option<[u8; 16]> {
-    bytes(&text.trim().replace('-', ""))
+    bytes(crate::words::without_dashes(text).trim())
 }
 
 pub(super) fn uuid(id: &[u8; 16]) -> String {
@@ -134,7 +134,9 @@ pub(super) fn canonical(object: &Value) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use ed25519_dalek::{Signer, SigningKey};
     use hundi_people::rupees;
+    use serde_json::json;
 
     #[test]
     fn a_sum_is_read_exactly_or_not_at_all() {
@@ -192,5 +194,57 @@ mod tests {
         for broken in ["", "{", "\"a", "\"\\", "\"\\u12", "[1 2]", "\"\\ué€€\""] {
             assert!(read(broken.as_bytes()).is_err(), "{broken}");
         }
+    }
+
+    #[test]
+    fn all_short_documents_are_read_as_by_serde_where_that_reads_them() {
+        fn is_same(ours: &Value, theirs: &Value) -> bool {
+            match theirs {
+                Value::Array(all) => ours.as_array().is_some_and(|it| {
+                    it.len() == all.len()
+                        && it.iter().zip(all).all(|(ours, theirs)| is_same(ours, theirs))
+                }),
+                Value::String(said) => text(ours) == Some(said),
+                _ => {
+                    number(ours).and_then(|it| serde_json::from_str(it).ok()).as_ref()
+                        == Some(theirs)
+                }
+            }
+        }
+        let parts = ["\"", "\\", "\\ud83d", "\\ude00", "u", "é", "-1", "e", "N", "[", ",", "]"];
+        let mut compared = 0;
+        for mut choice in 0..(parts.len() + 1).pow(5) {
+            let mut document = String::new();
+            while choice > 0 {
+                document += parts.get(choice % (parts.len() + 1)).unwrap_or(&"");
+                choice /= parts.len() + 1;
+            }
+            let ours = read(document.as_bytes());
+            if let Ok(theirs) = serde_json::from_str(&document) {
+                assert!(ours.is_ok_and(|it| is_same(&it, &theirs)), "{document}");
+                compared += 1;
+            }
+        }
+        assert!(compared > 200, "{compared}");
+    }
+
+    #[test]
+    fn a_token_is_signed_as_payapp_did() {
+        let text = canonical(&json!({
+            "token_id": "00000000-0000-4000-8000-000000000001", "user_id": "00000000-0000-4000-8000-0000000000aa",
+            "amount": major(100_000, rupees()), "nonce": "0123456789abcdef0123456789abcdef",
+            "issued_at": "2026-03-30T10:00:00.123456", "expires_at": "2026-03-31T10:00:00.123456",
+        }));
+        let key = SigningKey::from_bytes(&[0; 32]);
+        assert_eq!(
+            (text.len(), &*HEXLOWER.encode(key.verifying_key().as_bytes())),
+            (253, "3b6a27bcceb6a42d62a3a8d02a6f0d73653215771de243a63ac048a18b59da29")
+        );
+        assert_eq!(
+            HEXLOWER.encode(&key.sign(text.as_bytes()).to_bytes()),
+            "8cb3ac9c6417386e3a496321e65a82c132ab10c1ed8ddc80a99fba423a9b7025\
+             892b42be4d865002c506a6a19630d7949a60772f42c895d468ad533701897b0f"
+        );
+        assert_eq!(canonical(&json!({ "a": "é😀\n" })), r#"{"a": "\u00e9\ud83d\ude00\n"}"#);
     }
 }

@@ -7,14 +7,14 @@ use crate::clock::now;
 use crate::problem::{Asked, Problem, asked};
 use crate::register::apps::Token;
 use crate::register::holders::Holder;
-use crate::service::customer::apps::promises::{self, Promise};
+use crate::service::customer::apps::promises::{self, Batch, Promise};
 use crate::service::customer::apps::tokens::{self, Redeemed, Spent};
 use crate::service::customer::apps::{self, LIFE, Purse, profile, summary};
 use crate::service::customer::{Me, logged_in, logins};
 use crate::service::{Service, risk, secret};
 use crate::wire::payments::Payment;
 use crate::wire::risk::Risk;
-use axum::extract::{FromRequestParts, State};
+use axum::extract::{DefaultBodyLimit, FromRequestParts, State};
 use axum::http::StatusCode;
 use axum::http::request::Parts;
 use axum::routing::{get, post};
@@ -50,9 +50,9 @@ pub(super) fn routes() -> Router<Arc<Service>> {
         .route("/api/tokens/request", post(request_tokens))
         .route("/api/tokens/active", get(active_tokens))
         .route("/api/tokens/revoke", post(revoke_tokens))
-        .route("/api/sync/transactions", post(sync_tokens))
+        .route("/api/sync/transactions", post(sync_tokens).layer(BATCH))
         .route("/api/sync/status", get(sync_status))
-        .route("/api/offline/sync", post(sync_blobs))
+        .route("/api/offline/sync", post(sync_blobs).layer(BATCH))
         .route("/api/payments/online", post(pay_online))
         .route("/api/payments/credits", get(credits))
         .route("/api/dashboard/user", get(user_dashboard))
@@ -68,6 +68,9 @@ const PASSWORD_CHARS_MIN: usize = 6;
 const JWT: &str = "eyJhbGciOiJIUzI1NiIsInR5cCI6IkpXVCJ9.";
 /// Payments on a dashboard, and in a list of credits.
 const LISTED_MAX: (usize, usize) = (20, 500);
+/// Items of one batch that are answered, and its bytes. The app brings the others again.
+const ITEMS_MAX: usize = 2_000;
+const BATCH: DefaultBodyLimit = DefaultBodyLimit::max(4 << 20);
 
 type App = State<Arc<Service>>;
 type Answer = Result<Json<Value>, Refused>;
@@ -253,7 +256,7 @@ async fn sync_tokens(State(app): App, User(me): User, body: Fields) -> Answer {
     if items.iter().enumerate().all(|it| !wrong(it).is_empty()) {
         fastapi::refuse(items.first().map_or_else(Vec::new, |it| wrong((0, it))))?;
     }
-    for item in &items {
+    for item in items.iter().take(ITEMS_MAX) {
         let (status, message) = match redeem(&app, &me, item).await {
             Ok(Redeemed::Paid | Redeemed::Reported) => {
                 ("settled", "Transaction settled".to_owned())
@@ -313,9 +316,9 @@ async fn redeem(app: &Arc<Service>, me: &Me, item: &Fields) -> Result<Redeemed, 
 
 async fn sync_blobs(State(app): App, User(me): User, body: Fields) -> Answer {
     body.check(&[("blobs", Is::Null(&Is::List))])?;
-    let mut results = Vec::new();
-    for blob in body.list("blobs") {
-        let (status, message) = match settle(&app, &me, &blob).await {
+    let (mut results, mut batch) = (Vec::new(), Batch::new());
+    for blob in body.list("blobs").iter().take(ITEMS_MAX) {
+        let (status, message) = match settle(&app, &me, blob, &mut batch).await {
             Ok(true) => ("accepted", "Settled".to_owned()),
             Ok(false) => ("duplicate", "Already processed".to_owned()),
             // The app brings again what has a status that it does not know.
@@ -324,7 +327,8 @@ async fn sync_blobs(State(app): App, User(me): User, body: Fields) -> Answer {
             }
             Err(refused) => ("rejected", words(&refused).1),
         };
-        results.push(json!({ "id": blob.text("id"), "status": status, "message": message, "reason": message }));
+        let id = blob.text("id");
+        results.push(json!({ "id": id, "status": status, "message": message, "reason": message }));
     }
     let limit = major(apps::limit(&app, &me).await?.0, apps::currency(&me)?);
     Ok(Json(
@@ -332,7 +336,12 @@ async fn sync_blobs(State(app): App, User(me): User, body: Fields) -> Answer {
     ))
 }
 
-async fn settle(app: &Arc<Service>, me: &Me, blob: &Fields) -> Result<bool, Problem> {
+async fn settle(
+    app: &Arc<Service>,
+    me: &Me,
+    blob: &Fields,
+    batch: &mut Batch,
+) -> Result<bool, Problem> {
     let currency = apps::currency(me)?;
     let minor = sum(blob, currency)?;
     let (payer, payee) = (
@@ -356,8 +365,13 @@ async fn settle(app: &Arc<Service>, me: &Me, blob: &Fields) -> Result<bool, Prob
             Signature::from_bytes(&signature),
         )
     });
-    promises::settle(app, me, &Promise { payer, payee, minor, key: key.to_owned(), mark, signed })
-        .await
+    promises::settle(
+        app,
+        me,
+        &Promise { payer, payee, minor, key: key.to_owned(), mark, signed },
+        batch,
+    )
+    .await
 }
 
 async fn pay_online(State(app): App, User(me): User, body: Fields) -> Answer {
@@ -416,11 +430,15 @@ async fn user_dashboard(State(app): App, User(me): User) -> Answer {
         summary::of(&app, &it.purse).await?,
         summary::last(&app, &it.purse, true, LISTED_MAX.0, |_| false).await?,
     );
+    let waiting = it.purse.waiting().map(|(token, minor)| {
+        item(uuid(&token.id), "synced", it.major(minor), None, tokens::issued(token))
+    });
+    let last: Value = waiting.chain(listed(&last, it.purse.currency)).take(LISTED_MAX.0).collect();
     Ok(Json(json!({
-        "user": it.user(), "recent_transactions": listed(&last, it.purse.currency),
+        "user": it.user(), "recent_transactions": last,
         "active_tokens_count": it.purse.active().len(),
         "offline_limit_remaining": it.major(it.limit().saturating_sub(it.purse.used())),
-        "total_spent": it.major(sums.ever.spent), "total_offline_spent": it.major(sums.offline_minor),
+        "total_spent": it.major(sums.ever.spent + it.purse.owed()), "total_offline_spent": it.major(sums.offline_minor),
     })))
 }
 
@@ -480,12 +498,13 @@ impl Standing {
 }
 
 /// The app's status and words for the bank's reasons. Others keep their own.
-const WORDS: [(&str, u16, &str); 15] = [
+const WORDS: [(&str, u16, &str); 16] = [
     ("email-taken", 400, "Email already registered"),
     ("phone-taken", 400, "Phone number already registered"),
     ("no-login", 401, "Invalid email or password"),
     ("no-account", 403, "Account is deactivated"),
     ("no-limit", 403, "Offline payments denied due to high risk score"),
+    ("paused", 403, "The account is paused: ask your bank"),
     ("amount", 400, "Invalid amount"),
     ("funds", 400, "Insufficient balance"),
     ("key-used", 409, "Nonce already used for another payment"),
@@ -535,21 +554,30 @@ fn payment_id(text: &str) -> String {
     id(text).map_or_else(|| text.to_owned(), |it| uuid(&it))
 }
 
-fn listed(payments: &[Payment], currency: Currency) -> Value {
-    let item = |it: &Payment| {
+fn listed(payments: &[Payment], currency: Currency) -> Vec<Value> {
+    let told = |it: &Payment| {
         let status = match (it.review, &*it.standing) {
             (Some(Waited::Held), _) | (_, "contested") => "fraud_flagged",
             (None | Some(Waited::Released), "settled") if it.held_until.is_none() => "settled",
             (None, "settled" | "header_only" | "submitted" | "provisional") => "synced",
             _ => "failed",
         };
-        json!({
-            "id": payment_id(&it.id), "token_id": payment_id(&it.id), "status": status,
-            "amount": major(it.amount_minor, currency), "counterparty_name": it.other_name,
-            "created_at": time(it.at), "settled_at": (status == "settled").then(|| time(it.at)),
-        })
+        item(
+            payment_id(&it.id),
+            status,
+            major(it.amount_minor, currency),
+            it.other_name.as_deref(),
+            it.at,
+        )
     };
-    payments.iter().map(item).collect()
+    payments.iter().map(told).collect()
+}
+
+fn item(id: String, status: &str, amount: Value, other: Option<&str>, at: u64) -> Value {
+    json!({
+        "id": id, "token_id": id, "status": status, "amount": amount, "counterparty_name": other,
+        "created_at": time(at), "settled_at": (status == "settled").then(|| time(at)),
+    })
 }
 
 fn public(key: &SigningKey) -> String {
@@ -612,13 +640,17 @@ fn features(risk: &Risk) -> [Feature; 7] {
 /// The app's sentence, and then the bank's own reasons that it has no place for.
 fn explanation(risk: &Risk, level: &str, currency: Currency) -> String {
     let [count, tier, days] = [Input::Payments, Input::Tier, Input::Days].map(|it| value(risk, it));
-    let rupees = (risk.allowed_minor / 10_u64.pow(decimals(currency))).to_string();
-    let groups: Vec<_> = rupees.as_bytes().rchunks(3).rev().map(String::from_utf8_lossy).collect();
-    let limit = if currency.code() == CURRENCY {
-        format!("₹{}", groups.join(","))
-    } else {
-        show(risk.allowed_minor, currency)
+    let sum = |minor: u64| {
+        let whole = (minor / 10_u64.pow(decimals(currency))).to_string();
+        let groups: Vec<_> =
+            whole.as_bytes().rchunks(3).rev().map(String::from_utf8_lossy).collect();
+        if currency.code() == CURRENCY {
+            format!("₹{}", groups.join(","))
+        } else {
+            show(minor, currency)
+        }
     };
+    let limit = sum(risk.allowed_minor);
     let (label, trust, level) =
         (TIERS.get(tier as usize).unwrap_or(&""), trust(risk), level.replace('_', " "));
     let own = format!(
@@ -628,31 +660,6 @@ fn explanation(risk: &Risk, level: &str, currency: Currency) -> String {
     let against = risk.why.reasons.iter().filter(|it| it.input.is_risk() && it.value > 0);
     let against = against.map(|it| format!("The bank counts {}.", it.text));
     let next =
-        risk.why.next.iter().filter(|it| it.way != "money").map(|it| risk::says_next(it, currency));
+        risk.why.next.iter().filter(|it| it.way != "money").map(|it| risk::says_next(it, sum));
     [own].into_iter().chain(against).chain(next).collect::<Vec<_>>().join(" ")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_token_is_signed_as_the_earlier_server_did() {
-        let text = canonical(&json!({
-            "token_id": "00000000-0000-4000-8000-000000000001", "user_id": "00000000-0000-4000-8000-0000000000aa",
-            "amount": major(100_000, hundi_people::rupees()), "nonce": "0123456789abcdef0123456789abcdef",
-            "issued_at": "2026-03-30T10:00:00.123456", "expires_at": "2026-03-31T10:00:00.123456",
-        }));
-        let key = SigningKey::from_bytes(&[0; 32]);
-        assert_eq!(
-            (text.len(), &*public(&key)),
-            (253, "3b6a27bcceb6a42d62a3a8d02a6f0d73653215771de243a63ac048a18b59da29")
-        );
-        assert_eq!(
-            HEXLOWER.encode(&key.sign(text.as_bytes()).to_bytes()),
-            "8cb3ac9c6417386e3a496321e65a82c132ab10c1ed8ddc80a99fba423a9b7025\
-             892b42be4d865002c506a6a19630d7949a60772f42c895d468ad533701897b0f"
-        );
-        assert_eq!(canonical(&json!({ "a": "é😀\n" })), r#"{"a": "\u00e9\ud83d\ude00\n"}"#);
-    }
 }

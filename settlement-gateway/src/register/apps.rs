@@ -80,7 +80,7 @@ pub(crate) struct Token {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Promised {
     pub(crate) reference: [u8; 16],
-    /// Why the bank has last refused it.
+    /// The code of the reason, if the bank has refused it for good.
     pub(crate) refused: Option<String>,
 }
 

@@ -1,7 +1,7 @@
 //! What a bank keeps of vouchers. No secret is here: codes follow from a key of the bank's, so a copy of the register redeems nothing.
 
 use super::Register;
-use super::drawers::Drawer;
+use super::drawers::{Drawer, PART};
 use super::feed::Notice;
 use super::holds::{self, Hold};
 use crate::store::StoreError;
@@ -14,6 +14,8 @@ use serde::{Deserialize, Serialize};
 const SHEETS: Drawer<Sheet> = Drawer::of("voucher sheet");
 /// The numbers of sheets, about their accounts.
 const OWNED: Drawer<u32> = Drawer::of("own voucher sheet");
+/// Those that cover tokens once more: by their end and number, and about their accounts.
+const COVERS: Drawer<Covering> = Drawer::of("token cover");
 /// By voucher, and about the first half of its short code.
 pub(crate) const SHORT: Drawer<Short> = Drawer::of("short code");
 /// By voucher, and about its pot.
@@ -43,6 +45,13 @@ pub(crate) struct Sheet {
     /// Whether it has no code: its money covers an app's tokens.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_cover: bool,
+}
+
+/// Where the money for tokens lies, and until when.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Covering {
+    pub(crate) pot: [u8; 16],
+    pub(crate) until: u64,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -107,6 +116,21 @@ pub(crate) fn of_account(
         .collect()
 }
 
+/// What covers an account's tokens beyond a time, the first to end first.
+pub(crate) fn covers(
+    register: &dyn Register,
+    account: &[u8; 16],
+    after: u64,
+) -> Result<Vec<Covering>, StoreError> {
+    let (mut all, mut from) = (Vec::new(), after.to_be_bytes().to_vec());
+    loop {
+        let part = COVERS.about_after(register, account, &from)?;
+        all.extend(&part);
+        let Some(last) = part.get(PART - 1) else { return Ok(all) };
+        from = (last.until + 1).to_be_bytes().to_vec();
+    }
+}
+
 /// Takes a number of eight digits for a sheet: the same one again for the same reference.
 pub(crate) fn number(register: &dyn Register, mut new: Sheet) -> Result<Sheet, StoreError> {
     let mut drawn = blake3::Hasher::new_derive_key("hundi 2026 sheet of vouchers")
@@ -138,6 +162,14 @@ pub(crate) fn keep(
         SHEETS.adding(&key, None, sheet)?,
         OWNED.adding(&key, Some(sheet.account), &sheet.sheet)?,
     ]);
+    if sheet.is_cover {
+        let cover = Covering { pot: sheet.pot().account().0, until: sheet.until };
+        all.push(COVERS.adding(
+            &[&sheet.until.to_be_bytes()[..], &key].concat(),
+            Some(sheet.account),
+            &cover,
+        )?);
+    }
     for (number, half) in sheet.numbers().zip(short) {
         all.push(SHORT.adding(
             &id(number),
@@ -151,10 +183,11 @@ pub(crate) fn keep(
 /// Forgets a sheet that was not paid for.
 pub(crate) fn forget(register: &dyn Register, sheet: &Sheet) -> Result<(), StoreError> {
     let key = sheet.sheet.to_be_bytes();
-    let all = sheet
-        .numbers()
-        .map(|it| SHORT.forgetting(&id(it)))
-        .chain([SHEETS.forgetting(&key), OWNED.forgetting(&key)]);
+    let all = sheet.numbers().map(|it| SHORT.forgetting(&id(it))).chain([
+        SHEETS.forgetting(&key),
+        OWNED.forgetting(&key),
+        COVERS.forgetting(&[&sheet.until.to_be_bytes()[..], &key].concat()),
+    ]);
     register.change(&all.collect::<Vec<_>>()).map(drop)
 }
 
@@ -221,6 +254,7 @@ mod tests {
         assert!(
             from_value::<Fate>(json!({ "place": 1, "first": ["b", by], "again": [by] })).is_ok()
         );
+        assert!(from_value::<Covering>(json!({ "pot": short, "until": 9 })).is_ok());
         assert!(from_value::<Short>(json!({ "sheet": 1, "place": 2 })).is_ok());
         assert!(
             from_value::<Again>(json!({ "sheet": 1, "place": 2, "until": 9, "device": null }))

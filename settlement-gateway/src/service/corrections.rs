@@ -40,7 +40,15 @@ async fn close(Call { app, at: account, .. }: Call) -> Result<Account, Problem> 
     let (customer, row) = find(&app, &account).await?;
     let held = show_account(&app, customer, row.clone()).await?;
     let currency = parse_currency(&held.currency).map_err(Problem::conflict)?;
+    let mut in_sheets = 0;
+    for sheet in app
+        .registered(move |register| crate::register::vouchers::of_account(register, &customer.0))
+        .await?
+    {
+        in_sheets += super::vouchers::cover::left(&app, &sheet).await?;
+    }
     for (sum, advice) in [
+        (in_sheets, "are set aside for its vouchers or tokens: stop their sheets first"),
         (held.balance_minor, "are on it: pay them out first"),
         (
             held.reserved_minor,

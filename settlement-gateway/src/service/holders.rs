@@ -300,6 +300,10 @@ async fn rate(Call { app, at: id, .. }: Call, body: Tier) -> Result<Told, Proble
 /// Somebody logs in no more, at once and everywhere. The accounts stay, and can get another login.
 async fn end(Call { app, at: id, .. }: Call) -> Result<Told, Problem> {
     let holder = find(&app, &id).await?;
+    // What a lost phone holds must not pay when its owner is let in again.
+    for account in app.registered(move |register| holders::held(register, &holder.id)).await? {
+        super::vouchers::cover::void(&app, account).await?;
+    }
     let ended = app.registered(move |register| {
         let told = render(register, holder.clone())?;
         // The bank still calls back on the number.

@@ -183,11 +183,15 @@ pub(super) async fn render(
 fn says(Why { limit_minor, reasons, next, .. }: &Why, currency: Currency) -> String {
     let reasons: Vec<&str> = reasons.iter().map(|it| &*it.text).collect();
     let now = format!("Your limit is {}: {}.", shown(*limit_minor, currency), reasons.join(", "));
-    next.as_ref().map_or(now.clone(), |next| format!("{now} {}", says_next(next, currency)))
+    next.as_ref()
+        .map_or(now.clone(), |next| format!("{now} {}", says_next(next, |it| shown(it, currency))))
 }
 
 /// What would raise a limit, as a sentence.
-pub(crate) fn says_next(Next { way, days, limit_minor }: &Next, currency: Currency) -> String {
+pub(crate) fn says_next(
+    Next { way, days, limit_minor }: &Next,
+    show: impl Fn(u64) -> String,
+) -> String {
     let how = match (way.as_str(), days) {
         (_, Some(1)) => "Tomorrow".to_owned(),
         (_, Some(days)) => format!("In {days} days"),
@@ -195,7 +199,7 @@ pub(crate) fn says_next(Next { way, days, limit_minor }: &Next, currency: Curren
         ("identity", _) => "With your identity shown".to_owned(),
         _ => "If the bank finds nothing wrong,".to_owned(),
     };
-    format!("{how} it becomes {}.", shown(*limit_minor, currency))
+    format!("{how} it becomes {}.", show(*limit_minor))
 }
 
 /// What a phone is told of its limit.

@@ -205,10 +205,11 @@ async fn look(app: &Service, sheet: &Sheet) -> Result<Option<Found>, Problem> {
 
 async fn told(app: &Service, sheet: Sheet) -> Result<Told, Problem> {
     let (found, pot) = (look(app, &sheet).await?.ok_or_else(missing)?, sheet.pot());
-    let redeemed = sheet.numbers().filter(|it| found.held.has(pot.voucher(it.place))).count();
-    let is_spent = sheet.is_cover && cover::left(app, &sheet).await? == 0;
+    let is_spent =
+        sheet.is_cover && found.standing == Standing::Open && cover::left(app, &sheet).await? == 0;
+    let redeemed =
+        sheet.numbers().filter(|it| is_spent || found.held.has(pot.voucher(it.place))).count();
     let state = match (found.standing, found.hold.and_then(|it| it.refused_by)) {
-        (Standing::Open, _) if is_spent => State::Ended,
         _ if redeemed == usize::from(sheet.count) => State::Redeemed,
         (Standing::Open, _) => State::Open,
         (_, Some(_)) => State::Stopped,

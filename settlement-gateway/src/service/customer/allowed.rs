@@ -140,6 +140,31 @@ pub(super) async fn is_on(
     switches::check(app, from, way).await
 }
 
+/// Refuses whoever pays nothing for now, whatever the sum is.
+pub(super) async fn is_ready(
+    app: &Service,
+    me: &Customer,
+    from: CustomerId,
+) -> Result<(), Problem> {
+    is_on(app, me, from, Way::Online).await?;
+    newcomer(app, me)?;
+    me.bounds.guardian.as_ref().map_or(Ok(()), is_let)
+}
+
+/// The most that a guardian lets one payment be, if there is a bound.
+pub(super) fn guarded(me: &Customer, currency: Currency) -> Option<u64> {
+    let allowance = &me.bounds.guardian.as_ref()?.allowance;
+    allowance.payment_max.into_iter().chain(allowance.day_max).min().map(|it| minor(it, currency))
+}
+
+fn is_let(Guardian { name, allowance }: &Guardian) -> Result<(), Problem> {
+    if allowance.is_stopped {
+        let detail = format!("{name} looks after your account and has stopped payments: ask them");
+        return Err(refused("guardian-stopped", detail));
+    }
+    Ok(())
+}
+
 fn tier(me: &Customer, paid: &Transfer) -> Result<(), Problem> {
     let most = me.payment_max().map(|most| minor(most, paid.currency));
     let Some(most) = most.filter(|most| paid.amount.minor() > *most) else { return Ok(()) };
@@ -158,7 +183,8 @@ fn newcomer(app: &Service, me: &Customer) -> Result<(), Problem> {
 }
 
 async fn guardian(app: &Service, me: &Customer, paid: &Transfer) -> Result<(), Problem> {
-    let (Some(holder), Some(Guardian { name, allowance })) = (&me.holder, &me.bounds.guardian)
+    let (Some(holder), Some(guardian @ Guardian { name, allowance })) =
+        (&me.holder, &me.bounds.guardian)
     else {
         return Ok(());
     };
@@ -167,10 +193,7 @@ async fn guardian(app: &Service, me: &Customer, paid: &Transfer) -> Result<(), P
         // What was paid before does not count for another day.
         return Ok(());
     }
-    if allowance.is_stopped {
-        let detail = format!("{name} looks after your account and has stopped payments: ask them");
-        return Err(refused("guardian-stopped", detail));
-    }
+    is_let(guardian)?;
     let minor = |major: u32| minor(major, currency);
     if let Some(most) = allowance.payment_max.map(minor).filter(|most| amount.minor() > *most) {
         let most = show(most, currency);

@@ -7,15 +7,16 @@ pub(crate) mod summary;
 pub(crate) mod tokens;
 
 use super::key::Kind;
-use super::{COMMANDS, Call, Customer, Me, read};
+use super::{COMMANDS, Call, Customer, Me, allowed, read};
 use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::apps::{self, Dated, Profile, TOKENS, Token};
 use crate::register::holders;
 use crate::service::money::no_funds;
 use crate::service::vouchers::cover::Cover;
-use crate::service::{Service, calls, risk};
+use crate::service::{Service, calls, risk, switches};
 use crate::wire::risk::Risk;
+use crate::wire::switches::Way;
 use hundi_api::counter::{Payment, Waited};
 use hundi_journal::account::CustomerId;
 use hundi_ledger::money::Currency;
@@ -40,15 +41,27 @@ pub(crate) struct Purse {
     profile: Profile,
     cover: Cover,
     tokens: Vec<Token>,
+    /// The most that the bank would pay at once, whatever the score is: no phone is told more.
+    most: u64,
 }
 
 impl Purse {
     pub(crate) async fn of(app: &Service, me: &Customer) -> Result<Self, Problem> {
-        let (account, row) = me.account(None)?;
-        Self::at(app, *account, row.currency).await
+        Self::at(app, me, me.account(None)?.0).await
     }
 
-    async fn at(app: &Service, account: CustomerId, currency: Currency) -> Result<Self, Problem> {
+    async fn at(app: &Service, me: &Customer, account: CustomerId) -> Result<Self, Problem> {
+        let currency = me.account(Some(&account.to_string()))?.1.currency;
+        let most = match gets_limit(app, me, account).await {
+            Err(trouble) if trouble.is_ours() => return Err(trouble),
+            Err(_) => 0,
+            Ok(()) => me
+                .payment_max()
+                .map(|it| allowed::minor(it, currency))
+                .into_iter()
+                .chain(allowed::guarded(me, currency))
+                .fold(u64::MAX, u64::min),
+        };
         let read = app.registered(move |register| {
             Ok((apps::profile(register, &account)?, TOKENS.about(register, &account.0)?))
         });
@@ -58,26 +71,30 @@ impl Purse {
             currency,
             profile,
             tokens,
+            most,
             cover: Cover::of(app, account, currency).await?,
         })
     }
 
-    /// The sums of tokens that were reported as spent, and wait for their payees.
-    fn owed(&self) -> impl Iterator<Item = u64> {
-        self.tokens
-            .iter()
-            .filter(|it| !it.is_taken && now() < tokens::end(it))
-            .filter_map(|it| it.reported)
+    /// Tokens that were reported as spent and wait for their payees, with those sums.
+    pub(crate) fn waiting(&self) -> impl Iterator<Item = (&Token, u64)> {
+        let open = self.tokens.iter().filter(|it| !it.is_taken && now() < tokens::end(it));
+        open.filter_map(|it| Some((it, it.reported?)))
+    }
+
+    /// All of that.
+    pub(crate) fn owed(&self) -> u64 {
+        self.waiting().map(|(_, minor)| minor).sum()
     }
 
     /// What is set aside for tokens, and is nobody else's yet.
     pub(crate) fn spare(&self) -> u64 {
-        self.cover.left().saturating_sub(self.owed().sum())
+        self.cover.left().saturating_sub(self.owed())
     }
 
     /// The customer's money: on the account, and set aside for tokens.
     pub(crate) fn balance(&self) -> u64 {
-        (self.cover.free + self.cover.left()).saturating_sub(self.owed().sum())
+        (self.cover.free + self.cover.left()).saturating_sub(self.owed())
     }
 
     /// What was paid offline since the last tokens were issued, for a day.
@@ -87,8 +104,14 @@ impl Purse {
 
     /// The limit: what the score allows, and no more than there is.
     pub(crate) fn limit(&self, risk: &Risk) -> u64 {
-        risk.allowed_minor.min(self.balance())
+        risk.allowed_minor.min(self.most).min(self.balance())
     }
+}
+
+/// Refuses whoever gets no limit for now.
+async fn gets_limit(app: &Service, me: &Customer, account: CustomerId) -> Result<(), Problem> {
+    allowed::is_ready(app, me, account).await?;
+    switches::check(app, account, Way::Offline).await
 }
 
 /// The currency that an app's sums are in.
@@ -107,7 +130,8 @@ pub(crate) async fn limit(app: &Service, me: &Customer) -> Result<(u64, Risk), P
     let (purse, risk) = (Purse::of(app, me).await?, score(app, me).await?);
     let (before, account) = (purse.profile.told, purse.account);
     // Phones ask all the time, and this is written once a day.
-    let told = Dated { minor: risk.allowed_minor, until: now() + DAY + LIFE + GRACE };
+    let told =
+        Dated { minor: risk.allowed_minor.min(purse.most), until: now() + DAY + LIFE + GRACE };
     if told.minor > before.at(now())
         || told.minor == before.minor && told.until > before.until + DAY
     {
@@ -137,7 +161,7 @@ pub(crate) async fn pay_online(
             let [free, spare] =
                 [purse.cover.free, purse.spare()].map(|it| show(it, purse.currency));
             let detail = format!(
-                "you can pay {free} online: {spare} is set aside for paying offline, until your tokens are revoked"
+                "you can pay {free} online: {spare} is set aside for paying offline. Pay offline, or ask your bank"
             );
             Err(Problem::conflict(detail).because("set-aside"))
         }
@@ -191,10 +215,9 @@ pub(crate) fn arrived(paid: &Payment) -> Result<(), Problem> {
 
 /// Whether a refusal may end by itself: the phone is to bring the same again.
 pub(crate) fn may_pass(refused: &Problem) -> bool {
-    refused.is_ours()
-        || ["not-yet", "stopped", "switched-off", "too-many"]
-            .iter()
-            .any(|it| refused.is_because(it))
+    let of_bank = ["not-yet", "stopped", "switched-off", "too-many"];
+    let of_payer = ["paused", "new-customer", "guardian-day", "guardian-stopped"];
+    refused.is_ours() || of_bank.iter().chain(&of_payer).any(|it| refused.is_because(it))
 }
 
 /// The owner of an open account, for a payment that this one has signed or was issued a token for.

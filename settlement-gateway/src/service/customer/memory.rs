@@ -26,7 +26,7 @@ const LOOKUPS_PER_MINUTE: NonZeroU32 = NonZeroU32::new(30).unwrap();
 const LABELS_PER_MINUTE: NonZeroU32 = NonZeroU32::new(30).unwrap();
 /// Refusals of one customer that are kept in an hour: each is written to the bank's disk, and stays there for months.
 const REFUSALS_PER_HOUR: NonZeroU32 = NonZeroU32::new(30).unwrap();
-/// People who become customers by an app in an hour: each is in the journal for good.
+/// Tries to become a customer by an app in an hour: each may be in the journal for good.
 const SIGN_UPS_PER_HOUR: NonZeroU32 = NonZeroU32::new(1_000).unwrap();
 /// After so long without a question, an account's sums are counted anew.
 const TOTALS_FRESH: Duration = Duration::from_secs(30 * 86_400);
@@ -124,7 +124,7 @@ impl Counter {
         count(&self.refusals, who, "").is_ok()
     }
 
-    /// Notes that somebody becomes a customer by an app.
+    /// Notes that somebody tries to become a customer by an app.
     pub(super) fn signs_up(&self) -> Result<(), Problem> {
         count(&self.sign_ups, "", "many people are registering: try again in a minute")
     }

@@ -79,7 +79,7 @@ fn secrets(source: &Shared, sheet: &Sheet, number: Number) -> ([u8; 16], Short) 
 }
 
 /// The key that signs tokens, until the bank's keys are rotated.
-pub(in crate::service) async fn token_key(app: &Service) -> Result<SigningKey, Problem> {
+pub(crate) async fn token_key(app: &Service) -> Result<SigningKey, Problem> {
     let public = app.sealing.0;
     with_keys(app, move |keys| {
         Ok(SigningKey::from_bytes(&source(keys, &public)?.derive("hundi 2026 key of tokens", &[])))

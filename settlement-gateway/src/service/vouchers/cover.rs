@@ -4,10 +4,9 @@ use super::{paid_for, prepare};
 use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::apps;
-use crate::register::vouchers::{self, Sheet};
+use crate::register::vouchers::{self, Covering, Sheet};
 use crate::service::books::held;
 use crate::service::customer::Customer;
-use crate::service::deeds::micros;
 use crate::service::money::{Transfer, transfer};
 use crate::service::risk::screen::Terms;
 use crate::service::{Service, amount, random};
@@ -15,7 +14,7 @@ use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::input::{Input, Operation, OperationKind};
 use hundi_ledger::money::Currency;
 use hundi_node::money::parse_currency;
-use std::collections::BTreeSet;
+use hundi_risk::DAY;
 
 /// An account's money at one moment.
 #[derive(Debug)]
@@ -25,9 +24,7 @@ pub(in crate::service) struct Cover {
     /// What is on the account itself.
     pub(in crate::service) free: u64,
     /// The sheets with money in them and how much, the first to end first.
-    open: Vec<(Sheet, u64)>,
-    /// The pots of all that it has ever had.
-    pub(in crate::service) pots: BTreeSet<CustomerId>,
+    open: Vec<(Covering, u64)>,
 }
 
 impl Cover {
@@ -36,16 +33,18 @@ impl Cover {
         account: CustomerId,
         currency: Currency,
     ) -> Result<Self, Problem> {
-        let mut sheets =
-            app.registered(move |register| vouchers::of_account(register, &account.0)).await?;
-        sheets.retain(|it| it.is_cover);
-        sheets.sort_by_key(|it| it.until);
+        // Money returns a little after its time.
+        let all = app
+            .registered(move |register| vouchers::covers(register, &account.0, now() - DAY))
+            .await?;
         let read = app.bank.ask(move |bank| {
             let money = |account| held(bank, Account::Customer(account), currency);
-            let pots = sheets.iter().map(|it| it.pot().account()).collect();
-            let left = sheets.into_iter().map(|it| (money(it.pot().account()), it));
-            let open = left.filter(|(left, _)| *left > 0).map(|(left, it)| (it, left)).collect();
-            Self { account, currency, free: money(account), open, pots }
+            let open = all
+                .into_iter()
+                .map(|it| (it, money(CustomerId(it.pot))))
+                .filter(|(_, left)| *left > 0)
+                .collect();
+            Self { account, currency, free: money(account), open }
         });
         Ok(read.await?)
     }
@@ -67,7 +66,7 @@ impl Cover {
             let part = minor.min(*left);
             if part > 0 {
                 let kind =
-                    OperationKind::Transfer { from: sheet.pot().account(), to: self.account };
+                    OperationKind::Transfer { from: CustomerId(sheet.pot), to: self.account };
                 all.push(Input::Operate(Operation {
                     kind,
                     currency: self.currency,
@@ -137,7 +136,7 @@ pub(in crate::service) fn changed(_: impl Sized) -> Problem {
 }
 
 /// What is still in a sheet.
-pub(super) async fn left(app: &Service, sheet: &Sheet) -> Result<u64, Problem> {
+pub(in crate::service) async fn left(app: &Service, sheet: &Sheet) -> Result<u64, Problem> {
     let (pot, currency) =
         (sheet.pot().account(), parse_currency(&sheet.currency).map_err(Problem::defect)?);
     Ok(app.bank.ask(move |bank| held(bank, Account::Customer(pot), currency)).await?)
@@ -146,13 +145,11 @@ pub(super) async fn left(app: &Service, sheet: &Sheet) -> Result<u64, Problem> {
 /// Makes all tokens of an account void, but those that their owner has reported as spent.
 pub(in crate::service) async fn void(app: &Service, account: CustomerId) -> Result<(), Problem> {
     app.registered(move |register| {
-        // A clock may have been set back since they were issued.
-        let at = apps::TOKENS
-            .about(register, &account.0)?
-            .iter()
-            .map(|it| it.made)
-            .fold(micros(), u64::max);
-        apps::change(register, &account, |it| it.revoked = it.revoked.max(at))
+        // By the last one's own time: a clock may have been set back since.
+        let last = apps::TOKENS.about(register, &account.0)?.iter().map(|it| it.made).max();
+        last.map_or(Ok(()), |at| {
+            apps::change(register, &account, |it| it.revoked = it.revoked.max(at))
+        })
     })
     .await
 }

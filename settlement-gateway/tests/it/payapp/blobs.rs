@@ -22,9 +22,7 @@ async fn nobody_spends_the_money_of_another_or_pays_twice() {
         });
         assert_eq!(all.iter().filter(|it| *it == "accepted: Settled").count(), 1, "{all:?}");
         for app in [&asha, &shop] {
-            for same in [with(&blob, "nonce", new()), with(&blob, "id", new())] {
-                assert_eq!(app.sync(&same), "duplicate: Already processed");
-            }
+            assert_eq!(app.sync(&with(&blob, "nonce", new())), "duplicate: Already processed");
             assert_eq!(
                 app.sync(&with(&blob, "amount", 400)),
                 "rejected: Nonce already used for another payment"
@@ -34,6 +32,11 @@ async fn nobody_spends_the_money_of_another_or_pays_twice() {
             bob.sync(&with(&blob, "receiver_id", &*bob.id)),
             "rejected: Nonce already used for another payment"
         );
+        let next = with(&blob, "id", new());
+        assert_eq!(
+            [shop.sync(&next), asha.sync(&next)],
+            ["rejected: Nonce already used for another payment", "duplicate: Already processed"]
+        );
         // Nobody takes another payer's nonce away.
         assert_eq!(
             bob.sync(&with(&bob.blob(&shop, 1.0), "nonce", blob["nonce"].clone())),
@@ -41,15 +44,18 @@ async fn nobody_spends_the_money_of_another_or_pays_twice() {
         );
         assert_eq!([&asha, &bob, &shop].map(|it| bank.booked(it)), [90_000, 900, 10_100]);
 
-        // The payee hears of a refusal, and a payer who has put money in can still pay.
+        // The payee hears of a refusal, so it is final.
         let large = bob.blob(&shop, 50.0);
         assert_eq!(bob.sync(&large), "rejected: Insufficient balance");
         assert_eq!(shop.sync(&large), "rejected: The bank has refused this payment to its payer");
         bank.on(&bob, "fund", &json!({ "amount_minor": 5_000 }));
-        assert_eq!(
-            [bob.sync(&large), shop.sync(&large)],
-            ["accepted: Settled", "duplicate: Already processed"]
-        );
+        assert_eq!(bob.sync(&large), "rejected: Insufficient balance");
+        // One sync pays the limit at most.
+        let blobs = [300.0, 300.0, 20.0].map(|it| asha.blob(&shop, it));
+        let results = asha.post(SYNC, &json!({ "blobs": blobs }))["results"].clone();
+        assert_eq!([0, 1, 2].map(|at| &results[at]["status"]), ["accepted", "pending", "accepted"]);
+        assert_eq!(asha.sync(&blobs[1]), "accepted: Settled");
+        bank.on(&asha, "fund", &json!({ "amount_minor": 100_000 }));
         assert_eq!(
             asha.sync(&asha.blob(&shop, 500.01)),
             "rejected: This is more than the offline limit of 500.00 INR"
@@ -140,7 +146,9 @@ async fn the_signature_of_the_payers_phone_counts_until_its_logins_end() {
         );
         bank.counter.with_token(&asha.token).ok("/v1/logins/end", &json!({}));
         assert!(shop.sync(&signed(&asha.blob(&shop, 25.0), &keys[0])).starts_with("pending"));
-        assert_eq!((bank.booked(&asha), bank.booked(&shop)), (97_500, 2_500));
+        let asha = bank.app.login("asha@example.org", "secret");
+        assert_eq!(asha.sync(&signed(&asha.blob(&shop, 5.0), &keys[0])), "accepted: Settled");
+        assert_eq!((bank.booked(&asha), bank.booked(&shop)), (97_000, 3_000));
     })
     .await;
 }

@@ -152,7 +152,7 @@ async fn limit_and_reasons_are_the_banks_own() {
         assert!((80_000..=86_400).contains(&ahead(&limit["expiry"])));
         assert_eq!([&profile["risk_level"], &profile["model_type"]], ["high", "Heuristic"]);
         let says = "Your offline limit is ₹500 — based on 1 transactions, KYC tier 1 (Basic), device trust score 0.43, and 0 days on platform. Risk level: high.";
-        assert!(text(&profile["explanation"]).starts_with(says) && text(&profile["explanation"]).ends_with("it becomes 1500.00 INR."), "{profile}");
+        assert_eq!(profile["explanation"], says);
         assert_eq!(profile["raw_feature_values"], json!({
             "transaction_count": 1, "avg_transaction_amount": 20, "kyc_tier": 1, "device_trust_score": 0.426,
             "days_since_registration": 0, "fraud_flags": 0, "total_spent": 20,
@@ -164,7 +164,7 @@ async fn limit_and_reasons_are_the_banks_own() {
             bank.on(&asha, "flag", &json!({ "note": "Seen at the desk" }));
         }
         let profile = asha.get("/api/tokens/risk-profile");
-        assert!(profile["risk_level"] == "very_high" && text(&profile["explanation"]).ends_with("The bank counts 3 fraud flags. If the bank finds nothing wrong, it becomes 500.00 INR."), "{profile}");
+        assert!(profile["risk_level"] == "very_high" && text(&profile["explanation"]).ends_with("The bank counts 3 fraud flags. If the bank finds nothing wrong, it becomes ₹500."), "{profile}");
         asha.refused("/api/tokens/request", &json!({}), 403, "Offline payments denied due to high risk score");
         assert_eq!(asha.get("/api/user/offline-limit")["limit"], 0.0);
         // What her phone has promised within the limit that it was told is still paid.

@@ -59,8 +59,8 @@ async fn tokens_are_signed_and_their_money_is_set_aside_once() {
         assert_eq!(answer["public_key"], bank.app.get("/api/public-key")["public_key"]);
         let key = VerifyingKey::try_from(&bytes(&answer["public_key"])[..]).unwrap();
         for token in first {
-            let fields = ["amount", "expires_at", "issued_at", "nonce", "token_id", "user_id"].map(|it| format!("\"{it}\": {}", token[it]));
-            key.verify_strict(format!("{{{}}}", fields.join(", ")).as_bytes(), &Signature::from_slice(&bytes(&token["signature"])).unwrap()).unwrap();
+            let signature = Signature::from_slice(&bytes(&token["signature"])).unwrap();
+            key.verify_strict(canonical(token).as_bytes(), &signature).unwrap();
             assert!(token["user_id"] == *asha.id && bytes(&token["nonce"]).len() == 16 && (80_000..=86_400).contains(&ahead(&token["expires_at"])));
         }
         let active = asha.get("/api/tokens/active");
@@ -72,7 +72,7 @@ async fn tokens_are_signed_and_their_money_is_set_aside_once() {
         assert_eq!(asha.get("/api/tokens/active")["tokens"], json!(later[2]));
         assert_eq!((bank.booked(&asha), asha.balance()), (150_000, json!(2_000.0)));
         asha.refused(REQUEST, &json!({ "requested_amount": -1 }), 400, "Invalid amount");
-        let detail = "You can pay 1500.00 INR online: 500.00 INR is set aside for paying offline, until your tokens are revoked";
+        let detail = "You can pay 1500.00 INR online: 500.00 INR is set aside for paying offline. Pay offline, or ask your bank";
         asha.refused("/api/payments/online", &online(&shop, 1_600.0), 400, detail);
         asha.pay(&shop, 1_500.0);
         assert_eq!(shop.hand_in(&spent(&first[0], Some(&shop), 200.0)), SETTLED);
@@ -101,6 +101,11 @@ async fn a_token_pays_once_whoever_is_first() {
         let tokens = asha.tokens(Some(450.0));
         let (own, shops) = (spent(&tokens[0], None, 120.0), spent(&tokens[0], Some(&shop), 120.0));
         assert_eq!([asha.hand_in(&own), asha.hand_in(&own)], [SETTLED, DUPLICATE]);
+        let board = asha.get("/api/dashboard/user");
+        assert_eq!(
+            (&board["recent_transactions"][0]["status"], &board["total_spent"]),
+            (&json!("synced"), &json!(120.0))
+        );
         let status = asha.get("/api/sync/status");
         assert_eq!(
             ["balance", "offline_limit_used", "pending_transactions", "active_tokens"]
@@ -185,8 +190,12 @@ async fn no_claim_makes_money_or_takes_more_than_the_payer_says() {
         }
         assert_eq!(shop.hand_in(&spent(&tokens[2], Some(&shop), 50.0)), SETTLED);
         assert!(asha.hand_in(&spent(&tokens[2], None, 5.0)).starts_with("fraud_flagged"));
+        // A payer alone gets nobody flagged.
+        let last = &bob.tokens(Some(10.0))[0];
+        assert_eq!([bob.hand_in(&spent(last, Some(&asha), 2.0)), bob.hand_in(&spent(last, None, 1.0))], [SETTLED, DUPLICATE]);
+        assert_eq!(bob.hand_in(&spent(last, Some(&asha), 3.0)), CONSUMED);
         assert_eq!(bank.staff.read("/v1/reviews")["reviews"].as_array().unwrap().len(), 2);
-        assert_eq!([asha.balance(), bob.balance(), shop.balance()], [1_939.0, 10.0, 61.0]);
+        assert_eq!([asha.balance(), bob.balance(), shop.balance()], [1_941.0, 8.0, 61.0]);
     })
     .await;
 }
@@ -216,12 +225,98 @@ async fn owner_and_desk_revoke_what_was_not_reported_as_spent() {
         let own = bank.counter.with_token(&asha.token).read("/v1/vouchers");
         assert_eq!(
             [&own["sheets"][0]["state"], &own["sheets"][1]["state"], &own["sheets"][0]["vouchers"]],
-            [&json!("open"), &json!("ended"), &Value::Null]
+            [&json!("open"), &json!("redeemed"), &Value::Null]
         );
         bank.staff.ok(&format!("/v1/vouchers/{}/stop", own["sheets"][0]["sheet"]), &json!({}));
         assert_eq!(
             (take(&tokens[0]), bank.booked(&asha)),
             ("failed: Token has been revoked".to_owned(), 193_000)
+        );
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_the_bank_has_stopped_waits_and_no_phone_is_told_a_limit() {
+    at_bank(|bank| {
+        let (asha, shop) = (bank.user("asha", 450), bank.shop("chai"));
+        let (tokens, blob) = (asha.tokens(Some(450.0)), asha.blob(&shop, 10.0));
+        let (item, limit) = (spent(&tokens[0], Some(&shop), 70.0), || {
+            asha.get("/api/user/offline-limit")["limit"].clone()
+        });
+        let (status, closed) =
+            bank.staff.post(&format!("/v1/accounts/{}/close", asha.id), &json!({}));
+        assert!(
+            status == 409 && text(&closed["detail"]).starts_with("450.00 INR are set aside"),
+            "{closed}"
+        );
+        assert_eq!(
+            bank.staff.read(&format!("/v1/accounts?search={}", asha.id))["accounts"][0]["name"],
+            "asha"
+        );
+        bank.on(&asha, "pause", &json!({}));
+        assert_eq!(
+            [shop.hand_in(&item), asha.hand_in(&item), asha.sync(&blob)],
+            ["", "", "pending: The account is paused: ask your bank"]
+        );
+        assert_eq!(limit(), 0.0);
+        bank.on(&asha, "resume", &json!({}));
+        assert_eq!([shop.hand_in(&item), asha.sync(&blob)], [SETTLED, "accepted: Settled"]);
+
+        // A payer who names the payee pays by the rules.
+        bank.staff.ok(
+            "/v1/risk/rule",
+            &json!({ "rule": "velocity", "action": "refuse", "threshold": 1 }),
+        );
+        assert!(asha.hand_in(&spent(&tokens[1], Some(&shop), 20.0)).starts_with("fraud_flagged"));
+        assert_eq!(limit(), 370.0);
+        bank.staff.ok("/v1/switches/off", &json!({ "way": "offline", "notice": "Until noon" }));
+        assert_eq!(limit(), 0.0);
+        asha.refused(
+            REQUEST,
+            &json!({}),
+            403,
+            "The bank has switched off new limits for now: Until noon",
+        );
+        bank.staff.ok(&format!("/v1/holders/{}/end", asha.account()), &json!({}));
+        assert_eq!(
+            (&*shop.hand_in(&spent(&tokens[2], Some(&shop), 20.0)), bank.booked(&shop)),
+            ("", 8_000)
+        );
+        bank.staff
+            .ok("/v1/holders", &json!({ "account": asha.id, "phone": "9876543210", "tier": 1 }));
+        assert_eq!(
+            shop.hand_in(&spent(&tokens[2], Some(&shop), 20.0)),
+            "failed: Token has been revoked"
+        );
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn whom_a_guardian_bounds_gets_that_limit_and_no_tokens() {
+    at_bank(|bank| {
+        let (mother, child, shop) =
+            (bank.user("asha", 10), bank.user("ravi", 1_000), bank.shop("chai"));
+        let phone = json!({ "phone": "9876543210" });
+        bank.on(&mother, "details", &phone);
+        bank.staff.ok(&format!("/v1/holders/{}/guard", child.account()), &phone);
+        let allowance = json!({ "payment_max": 100, "day_max": 150 });
+        let login = bank
+            .counter
+            .ok("/v1/logins", &json!({ "phone": "asha@example.org", "password": "secret" }));
+        bank.counter
+            .with_token(text(&login["token"]))
+            .ok(&format!("/v1/wards/{}/allowance", child.account()), &allowance);
+        assert_eq!(
+            (child.tokens(None).len(), &child.get("/api/user/offline-limit")["limit"]),
+            (0, &json!(100.0))
+        );
+        assert_eq!(child.sync(&child.blob(&shop, 100.0)), "accepted: Settled");
+        assert!(
+            child
+                .sync(&child.blob(&shop, 101.0))
+                .starts_with("rejected: You can pay 100.00 INR at once")
         );
     })
     .await;
@@ -247,6 +342,7 @@ impl Bank {
             ("token", "$.made", 1_000_000),
             ("voucher sheet", "$.until", 1),
             ("hold", "$.until", 1),
+            ("token cover", "$.until", 1),
         ] {
             let older = "UPDATE drawer SET body = json_set(body, ?1, json_extract(body, ?1) - ?2) WHERE kind = ?3";
             assert!(register.execute(older, (field, days * 86_400 * unit, kind)).unwrap() > 0);

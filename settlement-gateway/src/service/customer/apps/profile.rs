@@ -78,6 +78,10 @@ pub(crate) async fn sign_up(app: &Service, new: Newcomer) -> Result<Holder, Prob
         since: now(),
         state: State::Active,
     };
+    if !rules.is_sandbox {
+        // Also a refusal counts: it tells who is a customer.
+        app.counter.signs_up()?;
+    }
     let is_free = {
         let known = known.clone();
         move |register: &dyn Register| -> Result<_, StoreError> {
@@ -96,9 +100,7 @@ pub(crate) async fn sign_up(app: &Service, new: Newcomer) -> Result<Holder, Prob
     let _turn = app.counter.naming.lock().await;
     app.registered(is_free.clone()).await??;
     let mut opening = vec![Input::OpenCustomer { customer }];
-    if !rules.is_sandbox {
-        app.counter.signs_up()?;
-    } else if !is_shop {
+    if rules.is_sandbox && !is_shop {
         let amount = amount(super::super::allowed::minor(IN_SANDBOX.1, currency))?;
         opening.push(Input::Operate(Operation {
             kind: OperationKind::Fund(customer),

@@ -6,14 +6,16 @@ use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::apps::{self, CLAIMS, Claim, Dated, PROMISES, Promised};
 use crate::register::logins;
-use crate::service::customer::{Customer, Me};
+use crate::service::customer::{Customer, Me, allowed};
 use crate::service::money::no_funds;
 use crate::service::{Service, transfers};
 use blake3::Hash;
 use ed25519_dalek::{Signature, VerifyingKey};
+use hundi_api::counter::Payment;
 use hundi_journal::account::CustomerId;
 use hundi_node::money::show;
 use hundi_risk::life::YEAR;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The newest keys of a customer count.
@@ -63,41 +65,46 @@ pub(crate) async fn add_key(app: &Service, me: &Customer, key: [u8; 32]) -> Resu
     Ok(ends)
 }
 
+/// None if no phone of the payer has signed it; else whether that one's key still counts.
 async fn is_signed(
     app: &Service,
     payer: CustomerId,
     (text, signature): (String, Signature),
-) -> Result<bool, Problem> {
+) -> Result<Option<bool>, Problem> {
     app.registered(move |register| {
         let signs = |key: &[u8; 32]| {
             VerifyingKey::from_bytes(key)
                 .is_ok_and(|it| it.verify_strict(text.as_bytes(), &signature).is_ok())
         };
-        let Some(key) = apps::profile(register, &payer)?.keys.into_iter().find(signs) else {
-            return Ok(false);
-        };
-        Ok(logins::logged_in(register, as_login(&payer, &key), now())?.is_some())
+        let key = apps::profile(register, &payer)?.keys.into_iter().find(signs);
+        key.map(|it| Ok(logins::logged_in(register, as_login(&payer, &it), now())?.is_some()))
+            .transpose()
     })
     .await
 }
+
+/// What one request has paid for each payer: the limit is for all of it together.
+pub(crate) type Batch = BTreeMap<CustomerId, u64>;
 
 /// Pays a promise. Returns whether that is new.
 pub(crate) async fn settle(
     app: &Arc<Service>,
     me: &Me,
     promise: &Promise,
+    batch: &mut Batch,
 ) -> Result<bool, Problem> {
     let Promise { payer: from, payee, minor, .. } = *promise;
-    let payer = if me.has(&from) { Some(Arc::clone(me)) } else { owner(app, from).await? };
+    let is_own = me.has(&from);
+    let payer = if is_own { Some(Arc::clone(me)) } else { owner(app, from).await? };
     let payer = payer.ok_or_else(|| {
         Problem::not_found("nobody here has the payer's account").because("no-payer")
     })?;
     let is_agreed = match promise.signed.clone() {
-        Some(signed) => is_signed(app, from, signed).await?,
-        None => me.has(&from),
+        Some(signed) => is_signed(app, from, signed).await?.is_some_and(|counts| counts || is_own),
+        None => is_own,
     };
     if !is_agreed && !me.has(&payee) {
-        let detail = if me.has(&from) {
+        let detail = if is_own {
             "no phone of yours has signed this"
         } else {
             "only its payer or its payee hands a payment in"
@@ -105,33 +112,54 @@ pub(crate) async fn settle(
         return Err(Problem::forbidden(detail).because("not-yours"));
     }
     let mut hasher = blake3::Hasher::new_derive_key("hundi 2026 promise of an app");
-    let id = *hasher
-        .update(&from.0)
-        .update(&payee.0)
-        .update(&minor.to_le_bytes())
-        .update(promise.mark.as_bytes())
-        .finalize()
-        .as_bytes();
+    hasher.update(&from.0).update(&payee.0).update(&minor.to_le_bytes());
+    let id = *hasher.update(promise.mark.as_bytes()).finalize().as_bytes();
     let _turn = turn(app, from).await;
-    let kept = app.registered(move |register| PROMISES.get(register, &id)).await?;
     let own = reference(&payer, &promise.key)?;
-    let reference = kept.as_ref().filter(|it| it.refused.is_none()).map_or(own, |it| it.reference);
-    let done = if transfers::made(app, reference).await?.is_some() {
-        let paid = transfers::read(app, reference).await?;
-        let other = || {
-            Problem::conflict("another payment was made under the same nonce").because("key-used")
-        };
-        (paid.to == payee.to_string() && paid.amount_minor == minor)
-            .then_some(&paid)
-            .ok_or_else(other)
-            .and_then(arrived)
-            .map(|()| false)
-    } else if is_agreed {
-        pay_now(app, &payer, promise, (id, reference), kept).await.map(|()| true)
-    } else if let Some(refused) = kept.and_then(|it| it.refused) {
-        Err(Problem::conflict(refused))
-    } else {
-        return Err(claim(app, payee, id, minor).await?);
+    // Of two keys for one promise the first one pays, at whichever gateways they come.
+    let kept = app.registered(move |register| match PROMISES.get(register, &id)? {
+        None if is_agreed => PROMISES
+            .add(register, &id, Some(from.0), Promised { reference: own, refused: None })
+            .map(Some),
+        kept => Ok(kept),
+    });
+    let kept = kept.await?;
+    let reference = kept.as_ref().map_or(own, |it| it.reference);
+    let done = match (transfers::made(app, reference).await?, kept) {
+        (Some(_), kept) => {
+            let paid = transfers::read(app, reference).await?;
+            // A payee must not take an earlier payment for a new one.
+            let is_same =
+                paid.to == payee.to_string() && paid.amount_minor == minor && kept.is_some();
+            let other = || {
+                Problem::conflict("another payment was made under the same nonce")
+                    .because("key-used")
+            };
+            if is_same { arrived(&paid).map(|()| false) } else { Err(other()) }
+        }
+        // The payee has heard that it gets nothing, and may have asked for the money in another way.
+        (None, Some(Promised { refused: Some(why), .. })) if why == "funds" && is_own => {
+            Err(no_funds())
+        }
+        (None, Some(Promised { refused: Some(_), .. })) => {
+            Err(Problem::conflict("the bank has refused this payment to its payer"))
+        }
+        (None, Some(kept)) if is_agreed => {
+            match pay_now(app, &payer, promise, reference, batch.entry(from).or_default()).await {
+                Ok(paid) => count(app, from, minor).await.and(arrived(&paid)).map(|()| true),
+                Err(refused) if may_pass(&refused) => Err(refused),
+                Err(refused) => {
+                    let new = Promised {
+                        reference,
+                        refused: Some(refused.spelled().code.unwrap_or_default()),
+                    };
+                    app.registered(move |register| PROMISES.swap(register, &id, &kept, &new))
+                        .await
+                        .and(Err(refused))
+                }
+            }
+        }
+        (None, _) => return Err(claim(app, payee, id, minor).await?),
     };
     if !done.as_ref().is_err_and(|it| may_pass(it) || it.is_because("held")) {
         app.registered(move |register| {
@@ -142,54 +170,38 @@ pub(crate) async fn settle(
     done
 }
 
-/// Pays, and keeps for its payee what has become of that.
 async fn pay_now(
     app: &Arc<Service>,
     payer: &Me,
     promise: &Promise,
-    (id, reference): ([u8; 32], [u8; 16]),
-    kept: Option<Promised>,
-) -> Result<(), Problem> {
+    reference: [u8; 16],
+    brought: &mut u64,
+) -> Result<Payment, Problem> {
     let Promise { payer: from, payee, minor, .. } = *promise;
-    let keep = async |refused: Option<String>| {
-        let new = Promised { reference, refused };
-        app.registered(move |register| {
-            register
-                .change(&[PROMISES.forgetting(&id), PROMISES.adding(&id, Some(from.0), &new)?])
-                .map(drop)
-        })
-        .await
-    };
-    let paid = async {
-        let purse =
-            Purse::at(app, from, payer.account(Some(&from.to_string()))?.1.currency).await?;
-        if minor > purse.balance() {
-            return Err(no_funds());
-        }
-        if minor > purse.profile.told.at(now()) {
-            let limit = score(app, payer).await?.allowed_minor;
-            if minor > limit {
-                let detail = format!(
-                    "this is more than the offline limit of {}",
-                    show(limit, purse.currency)
-                );
-                return Err(Problem::forbidden(detail).because("limit"));
-            }
-        }
-        if kept.as_ref().is_none_or(|it| it.refused.is_some()) {
-            keep(None).await?;
-        }
-        // Tokens and promises have one limit, and the money that is set aside is for both.
-        purse.cover.release(app, minor.saturating_sub(purse.cover.free)).await?;
-        pay(app, payer, reference, (from, payee), minor).await
-    };
-    match paid.await {
-        Ok(paid) => count(app, from, minor).await.and(arrived(&paid)),
-        Err(refused) if may_pass(&refused) => Err(refused),
-        Err(refused) => keep(Some("the bank has refused this payment to its payer".to_owned()))
-            .await
-            .and(Err(refused)),
+    allowed::is_ready(app, payer, from).await?;
+    let purse = Purse::at(app, payer, from).await?;
+    if minor > purse.balance() {
+        return Err(no_funds());
     }
+    let told = purse.profile.told.at(now());
+    if *brought + minor > told {
+        let limit = score(app, payer).await?.allowed_minor.max(told);
+        let above = format!("more than the offline limit of {}", show(limit, purse.currency));
+        if minor > limit {
+            return Err(Problem::forbidden(format!("this is {above}")).because("limit"));
+        }
+        if *brought + minor > limit {
+            return Err(Problem::conflict(format!(
+                "together these are {above}: bring this one again"
+            ))
+            .because("not-yet"));
+        }
+    }
+    // Tokens and promises have one limit, and the money that is set aside is for both.
+    purse.cover.release(app, minor.saturating_sub(purse.cover.free)).await?;
+    let paid = pay(app, payer, reference, (from, payee), minor).await?;
+    *brought += minor;
+    Ok(paid)
 }
 
 /// Notes that a payee waits for the payer's word. Returns what the payee is told.
@@ -201,7 +213,13 @@ async fn claim(
 ) -> Result<Problem, Problem> {
     let new = Claim { id, sum: Dated { minor, until: now() + WAIT } };
     let until = app.registered(move |register| match CLAIMS.get(register, &id)? {
-        None if CLAIMS.ids(register, &payee.0)?.len() >= CLAIMS_MAX => Ok(u64::MAX),
+        None if CLAIMS.ids(register, &payee.0)?.len() >= CLAIMS_MAX => {
+            let over =
+                CLAIMS.about(register, &payee.0)?.into_iter().filter(|it| it.sum.until <= now());
+            register
+                .change(&over.map(|it| CLAIMS.forgetting(&it.id)).collect::<Vec<_>>())
+                .map(|_| u64::MAX)
+        }
         None => Ok(CLAIMS.add(register, &id, Some(payee.0), new)?.sum.until),
         Some(kept) if kept.sum.until <= now() => CLAIMS.forget(register, &id).map(|()| 0),
         Some(kept) => Ok(kept.sum.until),

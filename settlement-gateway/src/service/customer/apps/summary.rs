@@ -4,11 +4,13 @@ use super::Purse;
 use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::apps::CLAIMS;
-use crate::register::{risk, vouchers};
+use crate::register::{Register, holds, risk, vouchers};
 use crate::service::Service;
 use crate::service::payments::{self, Wanted};
+use crate::store::StoreError;
 use crate::wire::payments::Payment;
 use hundi_journal::account::Account;
+use hundi_journal::hold::Pot;
 use hundi_journal::input::is_part;
 use hundi_journal::movements::Movement;
 use hundi_journal::transaction::Key;
@@ -54,6 +56,15 @@ pub(crate) struct Summary {
     pub(crate) reviews: usize,
 }
 
+/// Setting money aside for tokens is no payment.
+fn is_cover(register: &dyn Register, sheet: Option<u32>) -> Result<bool, StoreError> {
+    Ok(sheet
+        .map(|it| vouchers::sheet(register, it))
+        .transpose()?
+        .flatten()
+        .is_some_and(|it| it.is_cover))
+}
+
 /// Only what is new, and today, is read from the journal.
 pub(crate) async fn of(app: &Service, purse: &Purse) -> Result<Summary, Problem> {
     let (account, currency, zone) = (purse.account, purse.currency, &app.desk.rules.zone);
@@ -66,10 +77,22 @@ pub(crate) async fn of(app: &Service, purse: &Purse) -> Result<Summary, Problem>
     });
     let mut moved = read.await?;
     let (until, at) = moved.last().map_or((known.event, known.at), |it| (it.event, it.at));
-    // Sheets are read after the books, so that none is missing.
-    let pots = super::Cover::of(app, account, currency).await?.pots;
+    let pots = moved.iter().filter_map(|it| {
+        if let Some(Account::Customer(other)) = it.other { Pot::of(&other) } else { None }
+    });
+    let pots: BTreeSet<Pot> = pots.collect();
+    let covers = app.registered(move |register| {
+        let mut covers = BTreeSet::new();
+        for pot in pots {
+            if is_cover(register, holds::of(register, &pot)?.and_then(|it| it.sheet))? {
+                covers.insert(pot.account());
+            }
+        }
+        Ok(covers)
+    });
+    let covers = covers.await?;
     moved.retain(|it| match (it.key, it.other) {
-        (Key::Operation(_), Some(Account::Customer(other))) => !pots.contains(&other),
+        (Key::Operation(_), Some(Account::Customer(other))) => !covers.contains(&other),
         // Cash, and corrections.
         (Key::Operation(_) | Key::Grant(..) | Key::Release(..), _) => false,
         _ => true,
@@ -85,7 +108,7 @@ pub(crate) async fn of(app: &Service, purse: &Purse) -> Result<Summary, Problem>
         today: moved.iter().filter(|it| it.at >= morning).fold(Totals::default(), Totals::add),
         offline_minor: purse.profile.offline_minor,
         claimed: claims.iter().map(|it| it.sum.at(now())).filter(|it| *it > 0).collect(),
-        owed: purse.owed().count(),
+        owed: purse.waiting().count(),
         reviews,
     })
 }
@@ -98,16 +121,15 @@ pub(crate) async fn last(
     most: usize,
     is_known: impl Fn(&Payment) -> bool,
 ) -> Result<Vec<Payment>, Problem> {
-    let account = purse.account;
-    let sheets = app.registered(move |register| vouchers::of_account(register, &account.0)).await?;
-    let covers: BTreeSet<u32> = sheets.iter().filter(|it| it.is_cover).map(|it| it.sheet).collect();
     let (mut found, mut before) = (Vec::new(), None);
     loop {
         let wanted = Wanted::directed(is_out, now().saturating_sub(YEAR), before, PART);
-        let part = payments::own(app, (account, purse.currency), wanted).await?;
-        for payment in
-            part.payments.into_iter().filter(|it| it.voucher.is_none_or(|it| !covers.contains(&it)))
-        {
+        let part = payments::own(app, (purse.account, purse.currency), wanted).await?;
+        for payment in part.payments {
+            let sheet = payment.voucher;
+            if sheet.is_some() && app.registered(move |register| is_cover(register, sheet)).await? {
+                continue;
+            }
             if found.len() == most || is_known(&payment) {
                 return Ok(found);
             }

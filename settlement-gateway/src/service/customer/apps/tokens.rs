@@ -1,20 +1,19 @@
 //! Tokens: vouchers that an app shows as a code, and that pay up to their sum. An app asks for new ones at every start, and goes on
-//! spending the old ones. So all of them stay good, and share one [`Cover`]; beyond that they pay as far as the account does.
+//! spending the old ones. So all of them stay good, and share one [`cover::Cover`]; beyond that they pay as far as the account does.
 
-use super::{GRACE, LIFE, Purse, WAIT, arrived, count, owner, pay, turn};
+use super::{GRACE, LIFE, Purse, WAIT, arrived, count, gets_limit, owner, pay, turn};
 use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::apps::{self, Dated, TOKENS, Token};
 use crate::register::feed::Notice;
 use crate::service::customer::allowed::{self, minor};
-use crate::service::customer::{Customer, open_account};
+use crate::service::customer::{Customer, Me, open_account};
 use crate::service::deeds::micros;
 use crate::service::risk::reviews::flag;
-use crate::service::vouchers::codes::token_key;
-use crate::service::vouchers::cover::{self, Cover};
+pub(crate) use crate::service::vouchers::codes::token_key as key;
+use crate::service::vouchers::cover;
 use crate::service::{Service, amount, random, transfers};
 use crate::wire::risk::Risk;
-use crate::wire::switches::Way;
 use ed25519_dalek::SigningKey;
 use hundi_journal::account::CustomerId;
 use hundi_journal::input::{Input, Operation, OperationKind};
@@ -38,11 +37,6 @@ pub(crate) fn issued(token: &Token) -> u64 {
 /// Until when its payee can bring it.
 pub(super) fn end(token: &Token) -> u64 {
     issued(token) + if token.reported.is_some() || token.is_taken { WAIT } else { LIFE + GRACE }
-}
-
-/// The key that signs them. What it signs is the door's.
-pub(crate) async fn key(app: &Service) -> Result<SigningKey, Problem> {
-    token_key(app).await
 }
 
 /// The largest first, as far as they reach.
@@ -88,17 +82,19 @@ pub(crate) async fn issue(
             .because("no-limit"));
     }
     let account = me.account(None)?.0;
-    allowed::is_on(app, me, account, Way::Online).await?;
+    gets_limit(app, me, account).await?;
     let _turn = turn(app, account).await;
     let purse = Purse::of(app, me).await?;
-    let at_once = me.payment_max().map_or(u64::MAX, |it| minor(it, purse.currency));
-    let most = wanted.unwrap_or(purse.balance() / 2).min(purse.limit(risk)).min(at_once);
+    let most = wanted.unwrap_or(purse.balance() / 2).min(purse.limit(risk));
     let (open, over): (Vec<&Token>, Vec<_>) = purse.tokens.iter().partition(|it| now() < end(it));
-    let unspent = open.iter().filter(|it| it.reported.is_none() && !it.is_taken).count();
-    let sums = if unspent < MOST.1 { sums(most, purse.currency) } else { Vec::new() };
+    let is_unspent =
+        |it: &&&Token| it.reported.is_none() && !it.is_taken && it.made > purse.profile.revoked;
+    // A guardian bounds each payment and each day, and a token knows neither.
+    let gets_more = allowed::guarded(me, purse.currency).is_none()
+        && open.iter().filter(is_unspent).count() < MOST.1;
+    let sums = if gets_more { sums(most, purse.currency) } else { Vec::new() };
     if !sums.is_empty() {
-        set_aside(app, me, &purse.cover, sums.iter().copied().chain(purse.owed()).sum(), at_once)
-            .await?;
+        set_aside(app, me, &purse, sums.iter().sum::<u64>() + purse.owed()).await?;
     }
     // Later than whatever was issued or revoked before, by whichever clock.
     let last = purse.tokens.iter().map(|it| it.made).fold(purse.profile.revoked, u64::max);
@@ -135,13 +131,11 @@ pub(crate) async fn issue(
 async fn set_aside(
     app: &Service,
     me: &Customer,
-    cover: &Cover,
+    Purse { cover, most, .. }: &Purse,
     needed: u64,
-    at_once: u64,
 ) -> Result<(), Problem> {
     let lasting = cover.lasting(now() + LIFE + GRACE);
-    let (lacking, mut ending) =
-        (needed.saturating_sub(lasting).min(at_once), cover.left() - lasting);
+    let (lacking, mut ending) = (needed.saturating_sub(lasting).min(*most), cover.left() - lasting);
     if lacking > cover.free {
         cover.release(app, std::mem::take(&mut ending)).await?;
     }
@@ -153,6 +147,7 @@ async fn set_aside(
 
 /// Makes all tokens void that were not reported as spent, and puts their money back. Returns how many were active.
 pub(crate) async fn revoke(app: &Service, me: &Customer) -> Result<usize, Problem> {
+    app.counter.labels(&me.key)?;
     let _turn = turn(app, me.account(None)?.0).await;
     let purse = Purse::of(app, me).await?;
     cover::void(app, purse.account).await?;
@@ -190,6 +185,10 @@ fn refused(code: &'static str, detail: impl ToString) -> Problem {
     Problem::conflict(detail).because(code)
 }
 
+fn not_yet(detail: &str) -> Problem {
+    refused("not-yet", detail)
+}
+
 fn used() -> Problem {
     refused("token-used", "this token has paid something else")
 }
@@ -211,9 +210,10 @@ pub(crate) async fn redeem(
             .account,
     );
     let _turn = turn(app, account).await;
-    let row =
-        app.registered(move |register| register.account(&account)).await?.ok_or_else(unknown)?;
-    let purse = Purse::at(app, account, row.currency).await?;
+    let payer = owner(app, account)
+        .await?
+        .ok_or_else(|| not_yet("the bank has ended the payer's login"))?;
+    let purse = Purse::at(app, &payer, account).await?;
     let token = purse.tokens.iter().find(|it| it.id == id).ok_or_else(unknown)?;
     let is_paid = transfers::made(app, id).await?.is_some();
     let is_own = spent.nonce == Some(token.nonce) && spent.payer == Some(account);
@@ -230,7 +230,7 @@ pub(crate) async fn redeem(
         return Ok(Redeemed::Above(token.minor));
     }
     if is_paid {
-        return again(app, &purse, token, spent).await;
+        return again(app, &purse, token, spent, me.has(&account)).await;
     }
     if token.reported.is_none() && token.made <= purse.profile.revoked {
         return Err(refused("token-revoked", "this token was revoked"));
@@ -239,28 +239,46 @@ pub(crate) async fn redeem(
         return Err(refused("token-late", "this token has ended, and its money has returned"));
     }
     match (spent.payee, token.reported) {
-        (Some(payee), _) => take(app, &purse, token, (payee, spent.minor)).await,
+        (Some(_), Some(reported)) if me.has(&account) && reported != spent.minor => Err(used()),
+        (Some(payee), _) => {
+            take(app, (&payer, &purse), token, (payee, spent.minor), me.has(&account)).await
+        }
         (None, Some(reported)) => {
             (reported == spent.minor).then_some(Redeemed::Before).ok_or_else(used)
         }
         (None, None) => {
-            keep(app, token, Token { reported: Some(spent.minor), ..token.clone() }).await?;
+            let minor = spent.minor;
+            keep(app, token, move |it| it.reported = it.reported.or(Some(minor))).await?;
             count(app, account, spent.minor).await.map(|()| Redeemed::Reported)
         }
     }
 }
 
-async fn keep(app: &Service, before: &Token, new: Token) -> Result<(), Problem> {
-    let before = before.clone();
-    app.registered(move |register| TOKENS.swap(register, &new.id, &before, &new).map(drop)).await
+/// Changes a token, whichever gateway does at the same time.
+async fn keep(
+    app: &Service,
+    token: &Token,
+    change: impl Fn(&mut Token) + Send + 'static,
+) -> Result<(), Problem> {
+    let mut kept = Some(token.clone());
+    app.registered(move |register| {
+        while let Some(before) = kept.take() {
+            let mut new = before.clone();
+            change(&mut new);
+            kept = TOKENS.swap(register, &new.id, &before, &new)?.filter(|it| *it != new);
+        }
+        Ok(())
+    })
+    .await
 }
 
-/// Pays the first payee.
+/// Pays the first payee. What a payer brings itself is a payment like any other.
 async fn take(
     app: &Arc<Service>,
-    purse: &Purse,
+    (payer, purse): (&Me, &Purse),
     token: &Token,
     (to, claimed): (CustomerId, u64),
+    is_by_payer: bool,
 ) -> Result<Redeemed, Problem> {
     let (from, currency, minor) =
         (purse.account, purse.currency, token.reported.map_or(claimed, |it| it.min(claimed)));
@@ -270,10 +288,11 @@ async fn take(
             "the payee needs an open account of its own, in the token's currency",
         ));
     }
+    allowed::is_ready(app, payer, from).await?;
     let covered = purse.cover.left().min(purse.spare() + token.reported.unwrap_or(0));
     let mut has_arrived = Ok(());
-    if minor <= covered {
-        // That money has passed all checks when it was set aside.
+    if minor <= covered && !is_by_payer {
+        // That money has passed the rules when it was set aside.
         let paid = Operation {
             kind: OperationKind::Transfer { from, to },
             currency,
@@ -284,15 +303,18 @@ async fn take(
         all.push(Input::Operate(paid));
         app.bank.handle(all).await.map_err(cover::changed)?;
     } else {
-        let payer = owner(app, from)
-            .await?
-            .filter(|it| !it.is_paused && minor <= covered + purse.cover.free);
-        let payer = payer
-            .ok_or_else(|| refused("not-yet", "the payer's account does not cover this yet"))?;
-        purse.cover.release(app, minor.saturating_sub(purse.cover.free)).await?;
-        has_arrived = arrived(&pay(app, &payer, token.id, (from, to), minor).await?);
+        let short = || not_yet("the payer's account does not cover this yet");
+        if minor > covered + purse.cover.free {
+            return Err(short());
+        }
+        purse.cover.release(app, minor.min(covered)).await?;
+        let paid = pay(app, payer, token.id, (from, to), minor).await;
+        has_arrived =
+            arrived(&paid.map_err(|it| if it.is_because("funds") { short() } else { it })?);
     }
-    keep(app, token, Token { is_taken: true, ..token.clone() }).await?;
+    let reported = is_by_payer.then_some(minor);
+    keep(app, token, move |it| (it.is_taken, it.reported) = (true, it.reported.or(reported)))
+        .await?;
     if token.reported.is_none() {
         count(app, from, minor).await?;
     }
@@ -312,13 +334,15 @@ async fn again(
     purse: &Purse,
     token: &Token,
     spent: &Spent,
+    is_by_payer: bool,
 ) -> Result<Redeemed, Problem> {
     if !token.is_taken {
-        keep(app, token, Token { is_taken: true, ..token.clone() }).await?;
+        keep(app, token, |it| it.is_taken = true).await?;
     }
     let paid = transfers::read(app, token.id).await?;
     let (to, minor) = (paid.to.parse().map_err(Problem::defect)?, paid.amount_minor);
     match spent.payee {
+        Some(other) if other != to && is_by_payer => Err(used()),
         Some(other) if other != to => {
             let accounts = [purse.account, to, other].map(|it| it.to_string()).into();
             let notice = Notice {
@@ -335,10 +359,11 @@ async fn again(
             }
             Err(used())
         }
-        None if spent.minor < minor => {
+        // Only a payee who has claimed a sum itself answers for it.
+        None if spent.minor < minor && token.reported.is_none() => {
             Err(disputed(app, purse, token, to, [spent.minor, minor, minor]).await?)
         }
-        Some(_) if spent.minor > minor && token.reported == Some(minor) => {
+        Some(_) if !is_by_payer && spent.minor > minor && token.reported == Some(minor) => {
             Err(disputed(app, purse, token, to, [minor, spent.minor, minor]).await?)
         }
         Some(_) if spent.minor != minor => Err(used()),
@@ -362,7 +387,11 @@ async fn disputed(
         app,
         std::array::from_fn(|at| id[at]),
         payee,
-        format!("Payment {} by a token: {detail}", CustomerId(token.id)),
+        format!(
+            "Ask both about payment {} by a token of account {}: {detail}",
+            CustomerId(token.id),
+            purse.account
+        ),
     )
     .await?;
     Ok(refused("disputed", detail))
