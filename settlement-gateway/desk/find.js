@@ -44,7 +44,7 @@ const SLIP = /^(?:slip\s+)?(?=\S*\p{Nd})([\p{L}\p{Nd}./-]{1,31})$/iu;
 
 /** What was moved under a number that somebody has typed whole, in groups or not, or by that slip: where it is shown, and what it is. */
 export function useMoved(text) {
-  const number = text.replace(/\s/g, "").toLowerCase();
+  const number = text.replace(/[\s-]/g, "").toLowerCase();
   const digits = /^[0-9a-f]+$/.test(number) ? number.length : 0;
   const paid = useData(digits === MOVED ? at(["operations", number]) : null).data;
   const deed = useData(digits === MOVED ? at(["deeds", number]) : null).data;

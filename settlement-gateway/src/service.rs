@@ -195,7 +195,7 @@ where
     T::Err: std::fmt::Display,
 {
     let wrong = |error| Problem::input(format!("{} is no {what}: {error}", pasted::quoted(text)));
-    pasted::parse(&crate::words::without_dashes(text)).map_err(wrong)
+    pasted::parse(text).map_err(wrong)
 }
 
 /// An author of this bank.

@@ -80,16 +80,6 @@ fn rejected(rejected: Rejected) -> &'static str {
     }
 }
 
-/// An id without the dashes of a UUID, as which apps show it.
-pub fn without_dashes(text: &str) -> String {
-    let parts: Vec<&str> = text.trim().split('-').collect();
-    if parts.iter().map(|it| it.len()).eq([8, 4, 4, 4, 12]) {
-        parts.concat()
-    } else {
-        text.to_owned()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

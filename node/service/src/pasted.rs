@@ -50,12 +50,30 @@ pub fn text_of(bytes: &[u8]) -> Option<String> {
 /// What is wrong with it.
 pub fn parse<T: FromStr>(text: &str) -> Result<T, T::Err> {
     let whole = pasted_whole(text);
-    whole.parse().or_else(|error| whole.to_ascii_lowercase().parse().map_err(|_| error))
+    whole
+        .parse()
+        .or_else(|error| without_dashes(&whole).to_ascii_lowercase().parse().map_err(|_| error))
+}
+
+/// An id without the dashes of a UUID, as which apps show it.
+pub fn without_dashes(text: &str) -> String {
+    let parts: Vec<&str> = text.trim().split('-').collect();
+    if parts.iter().map(|it| it.len()).eq([8, 4, 4, 4, 12]) {
+        parts.concat()
+    } else {
+        text.to_owned()
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_uuid_loses_its_dashes() {
+        assert_eq!(parse::<u128>(" 00000000-0000-0000-0000-000000000012"), Ok(12));
+        assert!(parse::<u128>("1-2").is_err());
+    }
 
     #[test]
     fn what_stands_around_is_left_out() {

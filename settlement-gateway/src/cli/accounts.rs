@@ -370,7 +370,7 @@ fn get(client: &Client, account: &str) -> Result<Account, Failure> {
 }
 
 fn get_part<T: DeserializeOwned>(client: &Client, account: &str, part: &str) -> Result<T, Failure> {
-    let account = &hundi_gateway::words::without_dashes(account);
+    let account = &hundi_node::pasted::without_dashes(account);
     // Only what can be a number goes into the path.
     if !account.bytes().all(|byte| byte.is_ascii_alphanumeric()) || account.is_empty() {
         let error = anyhow!(

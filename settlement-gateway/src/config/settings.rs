@@ -566,6 +566,7 @@ mod tests {
                 "limit_tiers" => "0.5:900, 1:50",
                 "people_url" | "desk_url" | "origins" => "https://pay.example.org",
                 "time_zone" => "Asia/Kolkata",
+                "earlier" => "payapp",
                 "mdns" => "false",
                 "profile" => "demo",
                 "gatt_only" | "limit_logins" => "true",

@@ -98,7 +98,7 @@ pub(super) fn bytes<const N: usize>(text: &str) -> Option<[u8; N]> {
 
 /// Reads a UUID, with its dashes or without.
 pub(super) fn id(text: &str) -> Option<[u8; 16]> {
-    bytes(crate::words::without_dashes(text).trim())
+    bytes(hundi_node::pasted::without_dashes(text).trim())
 }
 
 pub(super) fn uuid(id: &[u8; 16]) -> String {

@@ -82,6 +82,8 @@ pub(crate) struct Promised {
     pub(crate) reference: [u8; 16],
     /// The code of the reason, if the bank has refused it for good.
     pub(crate) refused: Option<String>,
+    /// Tells which request has paid it, of several at several gateways.
+    pub(crate) paid_by: Option<[u8; 16]>,
 }
 
 /// The same, as long as only its payee says so.
@@ -180,7 +182,12 @@ mod tests {
             "reported": 4, "is_taken": false,
         });
         assert_eq!(from_value::<Token>(token).unwrap().reported, Some(4));
-        assert!(from_value::<Promised>(json!({ "reference": short, "refused": "no" })).is_ok());
+        assert!(
+            from_value::<Promised>(
+                json!({ "reference": short, "refused": "no", "paid_by": short })
+            )
+            .is_ok()
+        );
         assert!(from_value::<Claim>(json!({ "id": long, "sum": sum })).is_ok());
     }
 }

@@ -228,6 +228,13 @@ pub(crate) async fn logged_in(app: &Service, token: Option<&str>) -> Result<Me, 
             None => known::logged_in(register, hash, now())?.map(|(who, _)| (who, None)),
         };
         let Some((key, program)) = found else { return Ok(None) };
+        if let Some(account) = id_of(&key, "account:")
+            && (holders::holder_of(register, &account)?.is_some()
+                || holders::is_shut(register, &account)?)
+        {
+            // Since this login the customer got another one, and what the bank says of it.
+            return Ok(None);
+        }
         Ok(read(register, key)?
             .map(|it| Arc::new(Customer { login: token, is_owner, program, ..it })))
     });
@@ -247,12 +254,6 @@ fn read(register: &dyn Register, key: String) -> Result<Option<Customer>, StoreE
         let bounds = Bounds::of(register, &holder.id)?;
         (Some(holder), customers, bounds)
     } else if let Some(customer) = id_of(&key, "account:") {
-        if holders::holder_of(register, &customer)?.is_some()
-            || holders::is_shut(register, &customer)?
-        {
-            // Since this login the customer got another one, and what the bank says of it.
-            return Ok(None);
-        }
         (None, vec![customer], Bounds::default())
     } else {
         return Ok(None);

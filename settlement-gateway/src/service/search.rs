@@ -52,7 +52,7 @@ async fn list(Call { app, .. }: Call, which: Which) -> Result<Accounts, Problem>
     let Which { search, similar, after, limit } = which;
     let search = search.map(|search| pasted::pasted(&search).to_lowercase()).unwrap_or_default();
     // On paper, numbers stand in groups.
-    let typed = crate::words::without_dashes(&search).replace(' ', "");
+    let typed = pasted::without_dashes(&search).replace(' ', "");
     let by_device = with_device_like(&app, &typed).await?;
     let found = app.registered(move |register| {
         let holder = holders::by_phone(register, &search)?;

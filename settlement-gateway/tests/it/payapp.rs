@@ -247,6 +247,9 @@ async fn the_three_cases_go_from_registering_to_settled() {
             "offline_limit": 500.0, "offline_limit_used": 170.0, "balance": 1_800.0,
         }));
         assert_eq!((bank.booked(&asha), bank.booked(&shop)), (130_000, 20_000));
+        // Webhooks post this feed.
+        let events = crate::events::all(&bank.staff, "0", 500);
+        assert_eq!(events.iter().filter(|it| it["type"] == "payment.settled").count(), 4);
     })
     .await;
 }

@@ -224,7 +224,9 @@ pub(crate) fn may_pass(refused: &Problem) -> bool {
 async fn owner(app: &Service, account: CustomerId) -> Result<Option<Me>, Problem> {
     app.registered(move |register| {
         let holder = holders::holder_of(register, &account)?;
-        let owner = holder.map(|it| read(register, it.key())).transpose()?.flatten();
+        // Shops still bring what was paid before the bank has ended a login.
+        let owner =
+            read(register, holder.map_or_else(|| format!("account:{account}"), |it| it.key()))?;
         Ok(owner.filter(|it| it.has(&account)).map(Arc::new))
     })
     .await

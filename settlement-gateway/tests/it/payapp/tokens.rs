@@ -269,7 +269,11 @@ async fn what_the_bank_has_stopped_waits_and_no_phone_is_told_a_limit() {
             &json!({ "rule": "velocity", "action": "refuse", "threshold": 1 }),
         );
         assert!(asha.hand_in(&spent(&tokens[1], Some(&shop), 20.0)).starts_with("fraud_flagged"));
-        assert_eq!(limit(), 370.0);
+        assert_eq!(
+            (&*asha.hand_in(&spent(&tokens[1], None, 20.0)), limit()),
+            (SETTLED, json!(350.0))
+        );
+        bank.staff.ok("/v1/risk/rule", &json!({ "rule": "velocity", "action": "off" }));
         bank.staff.ok("/v1/switches/off", &json!({ "way": "offline", "notice": "Until noon" }));
         assert_eq!(limit(), 0.0);
         asha.refused(
@@ -280,15 +284,14 @@ async fn what_the_bank_has_stopped_waits_and_no_phone_is_told_a_limit() {
         );
         bank.staff.ok(&format!("/v1/holders/{}/end", asha.account()), &json!({}));
         assert_eq!(
-            (&*shop.hand_in(&spent(&tokens[2], Some(&shop), 20.0)), bank.booked(&shop)),
-            ("", 8_000)
-        );
-        bank.staff
-            .ok("/v1/holders", &json!({ "account": asha.id, "phone": "9876543210", "tier": 1 }));
-        assert_eq!(
             shop.hand_in(&spent(&tokens[2], Some(&shop), 20.0)),
             "failed: Token has been revoked"
         );
+        // What she had agreed to before stays, and a promise waits for her next login.
+        assert_eq!(shop.hand_in(&spent(&tokens[1], Some(&shop), 20.0)), COLLECTED);
+        assert_eq!(shop.sync(&blob), "duplicate: Already processed");
+        assert!(shop.sync(&asha.blob(&shop, 5.0)).starts_with("pending"));
+        assert_eq!(bank.booked(&shop), 10_000);
     })
     .await;
 }

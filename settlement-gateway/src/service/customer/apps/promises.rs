@@ -8,7 +8,7 @@ use crate::register::apps::{self, CLAIMS, Claim, Dated, PROMISES, Promised};
 use crate::register::logins;
 use crate::service::customer::{Customer, Me, allowed};
 use crate::service::money::no_funds;
-use crate::service::{Service, transfers};
+use crate::service::{Service, random, transfers};
 use blake3::Hash;
 use ed25519_dalek::{Signature, VerifyingKey};
 use hundi_api::counter::Payment;
@@ -119,7 +119,12 @@ pub(crate) async fn settle(
     // Of two keys for one promise the first one pays, at whichever gateways they come.
     let kept = app.registered(move |register| match PROMISES.get(register, &id)? {
         None if is_agreed => PROMISES
-            .add(register, &id, Some(from.0), Promised { reference: own, refused: None })
+            .add(
+                register,
+                &id,
+                Some(from.0),
+                Promised { reference: own, refused: None, paid_by: None },
+            )
             .map(Some),
         kept => Ok(kept),
     });
@@ -146,14 +151,16 @@ pub(crate) async fn settle(
         }
         (None, Some(kept)) if is_agreed => {
             match pay_now(app, &payer, promise, reference, batch.entry(from).or_default()).await {
-                Ok(paid) => count(app, from, minor).await.and(arrived(&paid)).map(|()| true),
+                Ok(paid) => {
+                    let is_first = close(app, id, kept, None).await?;
+                    if is_first {
+                        count(app, from, minor).await?;
+                    }
+                    arrived(&paid).map(|()| is_first)
+                }
                 Err(refused) if may_pass(&refused) => Err(refused),
                 Err(refused) => {
-                    let new = Promised {
-                        reference,
-                        refused: Some(refused.spelled().code.unwrap_or_default()),
-                    };
-                    app.registered(move |register| PROMISES.swap(register, &id, &kept, &new))
+                    close(app, id, kept, Some(refused.spelled().code.unwrap_or_default()))
                         .await
                         .and(Err(refused))
                 }
@@ -168,6 +175,18 @@ pub(crate) async fn settle(
         .await?;
     }
     done
+}
+
+/// Notes that a promise was paid, or why not. Returns whether nobody has noted that before.
+async fn close(
+    app: &Service,
+    id: [u8; 32],
+    kept: Promised,
+    refused: Option<String>,
+) -> Result<bool, Problem> {
+    let new = Promised { paid_by: refused.is_none().then(random).transpose()?, refused, ..kept };
+    app.registered(move |register| Ok(PROMISES.swap(register, &id, &kept, &new)? == Some(new)))
+        .await
 }
 
 async fn pay_now(

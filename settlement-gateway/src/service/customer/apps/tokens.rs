@@ -185,10 +185,6 @@ fn refused(code: &'static str, detail: impl ToString) -> Problem {
     Problem::conflict(detail).because(code)
 }
 
-fn not_yet(detail: &str) -> Problem {
-    refused("not-yet", detail)
-}
-
 fn used() -> Problem {
     refused("token-used", "this token has paid something else")
 }
@@ -210,9 +206,7 @@ pub(crate) async fn redeem(
             .account,
     );
     let _turn = turn(app, account).await;
-    let payer = owner(app, account)
-        .await?
-        .ok_or_else(|| not_yet("the bank has ended the payer's login"))?;
+    let payer = owner(app, account).await?.ok_or_else(unknown)?;
     let purse = Purse::at(app, &payer, account).await?;
     let token = purse.tokens.iter().find(|it| it.id == id).ok_or_else(unknown)?;
     let is_paid = transfers::made(app, id).await?.is_some();
@@ -303,7 +297,7 @@ async fn take(
         all.push(Input::Operate(paid));
         app.bank.handle(all).await.map_err(cover::changed)?;
     } else {
-        let short = || not_yet("the payer's account does not cover this yet");
+        let short = || refused("not-yet", "the payer's account does not cover this yet");
         if minor > covered + purse.cover.free {
             return Err(short());
         }
