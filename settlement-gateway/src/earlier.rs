@@ -1,5 +1,5 @@
 //! Doors for the clients of earlier systems (docs/earlier.md), a file each. A door reads its system's requests, asks
-//! [`crate::service`], and answers in its system's words. It has no rule of its own. To add one, copy [`payapp`].
+//! the service, and answers in its system's words. It has no rule of its own. To add one, copy `payapp.rs`.
 
 mod fastapi;
 mod json;
