@@ -24,10 +24,11 @@ pub(super) const BOXES: [&str; 3] = ["10.77.0.1", "10.77.0.3", "192.0.2.1"];
 /// The namespaces of phones and of boxes; gone when dropped.
 pub(super) struct Street([String; 2]);
 
-fn ip(arguments: &str) {
+fn ip(arguments: &str) -> String {
     let output = Command::new("ip").args(arguments.split_whitespace()).output().unwrap();
     let said = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "`ip {arguments}` failed; this test needs root: {said}");
+    String::from_utf8(output.stdout).unwrap()
 }
 
 impl Street {
@@ -35,13 +36,21 @@ impl Street {
     pub(super) fn play(test: &str, play: impl FnOnce(&Self) + Send) {
         let street = Self([0, 1].map(|side| format!("hundi-{test}-{}-{side}", std::process::id())));
         let [phones, boxes] = &street.0;
-        street.0.iter().for_each(|name| ip(&format!("netns add {name}")));
+        for name in &street.0 {
+            ip(&format!("netns add {name}"));
+        }
         ip(&format!("link add eth0 netns {phones} type veth peer name eth0 netns {boxes}"));
         for (name, addresses) in [(phones, &["10.77.0.2", "192.0.2.2"][..]), (boxes, &BOXES)] {
-            addresses.iter().for_each(|it| ip(&format!("-n {name} address add {it}/24 dev eth0")));
+            // IPv6 would bring an address a second or two later, and a browser drops what it is loading when its network changes.
+            ip(&format!("-n {name} link set eth0 addrgenmode none"));
+            for address in addresses {
+                ip(&format!("-n {name} address add {address}/24 dev eth0"));
+            }
             ip(&format!("-n {name} link set lo up"));
             ip(&format!("-n {name} link set eth0 up"));
         }
+        let is_up = |name| ip(&format!("-n {name} link show eth0")).contains("state UP");
+        until("the cable is plugged in", || street.0.iter().all(is_up));
         street.on(0, || play(&street));
     }
 
