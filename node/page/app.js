@@ -152,6 +152,7 @@ function Wallet() {
 
 await speak();
 const app = document.getElementById("app");
+app.replaceChildren();
 try {
   const inside = await enter();
   render(inside ? html`<${Wallet} />` : html`<${Message} text=${say("closed")} command="hundi page" />`, app);

@@ -26,15 +26,24 @@ import { say, setZone, speak, switchLanguage } from "/counter/words.js";
 /** An address with the secret of the bank's link, and where this tab keeps that until it is used. */
 const [LINK, LINKED] = [/^#set=(.+)$/, "counter.link"];
 
+/** Letters of an address, or nothing if somebody has cut it in the middle of one. */
+function letters(text) {
+  try {
+    return text && decodeURIComponent(text);
+  } catch {
+    return undefined;
+  }
+}
+
 const SCREENS = {
-  pay: ({ of }) => html`<${Send} key="pay${of ?? ""}" kind="pay" who=${of && decodeURIComponent(of)} />`,
+  pay: ({ of }) => html`<${Send} key="pay${of ?? ""}" kind="pay" who=${letters(of)} />`,
   ask: () => html`<${Send} key="ask" kind="ask" />`,
   request: ({ of }) => html`<${Request} key=${of} id=${of} />`,
   payment: ({ of }) => html`<${Payment} key=${of} id=${of} />`,
   moved: ({ of }) => html`<${Moved} month=${of} />`,
   statement: ({ of }) => html`<${Statement} key=${of} ward=${of} />`,
   move: () => html`<${Move} />`,
-  contacts: ({ of, month: name }) => html`<${Contacts} key=${of} account=${of} name=${name && decodeURIComponent(name)} />`,
+  contacts: ({ of, month: name }) => html`<${Contacts} key=${of} account=${of} name=${letters(name)} />`,
   devices: ({ of }) => html`<${Devices} author=${of} />`,
   details: () => html`<${Details} />`,
   pause: () => html`<${Pause} />`,

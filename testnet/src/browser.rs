@@ -234,6 +234,14 @@ impl Window<'_> {
         self.ask("/url", Some(&json!({ "url": url }))).map(drop)
     }
 
+    /// Loads the page again, and waits until it has come.
+    ///
+    /// # Errors
+    /// See [`Window::run`].
+    pub fn reload(&self) -> Result<()> {
+        self.ask("/refresh", Some(&json!({}))).map(drop)
+    }
+
     /// From now on talks to the frame with that number; to the page itself for none.
     ///
     /// # Errors

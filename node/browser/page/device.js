@@ -14,10 +14,18 @@ export class Refused extends Error {
   }
 }
 
+/** A link that was cut short may end in half a letter. */
+function decoded(text) {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
+  }
+}
+
 /** What the page was opened with: an invitation, somebody's request, or the code of a box. */
 export const brought = (() => {
-  const [behind, query] = [decodeURIComponent(location.hash.slice(1)), /box=/.test(location.search) ? location.search : ""];
-  if (behind || query) history.replaceState(null, "", "/");
+  const [behind, query] = [decoded(location.hash.slice(1)), /box=/.test(location.search) ? location.search : ""];
   if (behind.startsWith("join=")) return { invitation: behind.slice(5) };
   return behind || query ? { request: query ? `${query}#${behind}` : behind } : {};
 })();
@@ -51,7 +59,11 @@ function start() {
       waiting.delete(data.id);
       return;
     }
-    if (data.state === "open" && !keeping) keeping = keep();
+    if (data.state === "open" && !keeping) {
+      // Until now the page may have had to be loaded again, with what it was opened with.
+      if (brought.request || brought.invitation) history.replaceState(null, "", "/");
+      keeping = keep();
+    }
     state = data;
     heard(state);
   };

@@ -191,7 +191,8 @@ fn somebody_stops_a_stolen_phone_moves_money_and_pays_by_a_name() {
     follow(&asha, "Keep them for next time");
     asha.press("Save").unwrap();
     asha.sees("People you pay again").unwrap();
-    asha.run("location.hash = '#/pay'").unwrap();
+    // An address that was cut in the middle of a letter names nobody.
+    asha.run("location.hash = '#/pay/%E0%A4'").unwrap();
     asha.write("#who", "dairy").unwrap();
     keep(&asha, "counter-names");
     asha.press("Ravi's Dairy").unwrap();

@@ -346,3 +346,29 @@ fn an_answer_moves_nothing_under_a_finger() {
     asha.press("Look at the payment").unwrap();
     asha.sees("●●●").unwrap();
 }
+
+#[test]
+fn a_page_that_is_cut_off_says_so_and_keeps_its_invitation() {
+    let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let invitation = json!({ "name": "Asha", "limit_minor": 100_000, "fund_minor": 100_000 });
+    let invited: Value = bank.client().post("/v1/invitations", &invitation).unwrap();
+    let asha = driver.open(PHONE, false).unwrap();
+    let lose = |files: &[&str]| asha.command("Network.setBlockedURLs", &json!({ "urls": files }));
+    asha.command("Network.enable", &json!({})).unwrap();
+    // The first file is needed before anything of the page runs, the second one after it has read its address.
+    lose(&["*/pay.js"]).unwrap();
+    asha.go(invited["url"].as_str().unwrap()).unwrap();
+    for next in [&["*/en.json"][..], &[]] {
+        asha.sees("load the page again").unwrap();
+        keep(&asha, "cut-off");
+        lose(next).unwrap();
+        asha.reload().unwrap();
+    }
+    asha.sees("Saraswati Bank invites you").unwrap();
+    assert_eq!(asha.run("return location.hash").unwrap(), "");
+
+    // A link is cut off, too, in the middle of a letter.
+    bank.join(&asha, |_| ()).unwrap();
+    asha.run("location.hash = 'pay%E0%A4'").unwrap();
+    asha.sees("This is not a request for money").unwrap();
+}
