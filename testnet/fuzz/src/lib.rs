@@ -34,6 +34,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("clearing", records::clearing),
     ("offer", records::offer),
     ("request", records::request),
+    ("voucher", records::voucher),
     ("replica", replica::replica),
     ("session", session::session),
     ("engine", engine::engine),

@@ -16,6 +16,7 @@ use hundi_ledger::record::receipt::{STATEMENT_BYTES, Statement};
 use hundi_ledger::request::PaymentRequest;
 use hundi_ledger::seal;
 use hundi_ledger::sign::Verifier;
+use hundi_ledger::voucher::Code;
 
 /// An item that decodes encodes to the same bytes, and verifying it ends.
 pub(crate) fn item(bytes: &[u8]) {
@@ -124,4 +125,14 @@ pub(crate) fn request(bytes: &[u8]) {
     let Ok(request) = PaymentRequest::parse(text) else { return };
     let again = PaymentRequest::parse(&request.to_uri());
     assert!(again.is_ok_and(|again| again == request));
+}
+
+/// A voucher's code that is read prints to text that reads the same, and verifying it ends.
+pub(crate) fn voucher(bytes: &[u8]) {
+    let world = world::world();
+    let network = world.network.id();
+    let Ok(code) = Code::read(&network, &String::from_utf8_lossy(bytes)) else { return };
+    assert_eq!(Code::read(&network, &code.text()).as_ref(), Ok(&code));
+    // The bank of this world has signed none.
+    assert!(code.verify(&world.trust, world.payer.bank).is_err());
 }

@@ -8,11 +8,12 @@ use hundi_ledger::codec::{List, Text, encode};
 use hundi_ledger::id::{BankNumber, Hash, RequestId, SealingKey, Serial};
 use hundi_ledger::money::{Amount, Currency};
 use hundi_ledger::offer::Offer;
-use hundi_ledger::record::VERSION;
 use hundi_ledger::record::clearing::{Cleared, Clearing};
 use hundi_ledger::record::item::Item;
 use hundi_ledger::record::receipt::{PayeeVerdict, Statement};
+use hundi_ledger::record::{VERSION, sign};
 use hundi_ledger::request::PaymentRequest;
+use hundi_ledger::voucher::{Answer, Claim, Code, Number, Outcome, Voucher, key_of};
 use hundi_transport_libp2p::opening::{self, Opening};
 use hundi_transports::ble::advertisement::{Advertisement, Beacon};
 use hundi_transports::ble::fragment::{Ack, Data, Fragment};
@@ -50,6 +51,7 @@ pub fn seeds() -> Vec<(&'static str, Vec<Vec<u8>>)> {
         ("plaintext", plaintexts()),
         ("offer", offers(&items)),
         ("request", requests()),
+        ("voucher", vouchers()),
         ("replica", actions),
         ("session", session::sessions()),
         ("engine", crate::engine::seeds()),
@@ -109,6 +111,41 @@ fn clearing() -> Vec<u8> {
         payments: List::new(vec![cleared(1), cleared(2)]).unwrap_or_default(),
     };
     [&encode(&clearing)[..], &[0; 64]].concat()
+}
+
+/// Codes of all kinds, signed by a customer instead of the bank.
+fn vouchers() -> Vec<Vec<u8>> {
+    let (network, payee) = (world::world().network.id(), world::world().payer);
+    let (key, number) = (key_of(&[1; 16]), Number { sheet: 1, place: 2 });
+    let voucher = Voucher {
+        version: VERSION,
+        network: std::array::from_fn(|at| network.0[at]),
+        bank: payee.bank,
+        certificate: 1,
+        epoch: 1,
+        number,
+        currency: Currency::new("INR").unwrap_or_else(|_| panic!("a currency")),
+        amount: Amount::MAX,
+        made: 1,
+        until: 9,
+        is_bound: false,
+        key: key.public(),
+    };
+    let Voucher { version, bank, certificate, epoch, until, .. } = voucher;
+    let outcome = Outcome::Paid;
+    let answer = Answer { version, bank, certificate, epoch, number, until, payee, outcome };
+    let (Ok(voucher), Ok(answer)) = (sign(&network, voucher, &key), sign(&network, answer, &key))
+    else {
+        panic!("both are well-formed")
+    };
+    let voucher = voucher.into_inner();
+    let codes = [
+        Code::Paper(voucher.clone(), [1; 16]),
+        Code::Claim(Claim::sign(&network, voucher.clone(), payee, &key)),
+        Code::Bound(voucher),
+        Code::Answer(answer.into_inner()),
+    ];
+    codes.iter().map(|it| it.text().into_bytes()).collect()
 }
 
 fn requests() -> Vec<Vec<u8>> {
