@@ -281,6 +281,7 @@ routes() {
     "$programs/hundi-testnet" postgres cargo test --workspace --profile "$profile" --no-fail-fast --test it -- \
         "$threads" --skip an_old_copy_of_the_books --skip two_gateways_do_not_share_a_directory \
         --skip clerks::risk --skip phones::vouchers --skip risk::models --skip a_shop_has_a_week --skip a_claim_and_a_login_end \
+        --skip a_thousand_tokens \
         api:: cheats:: counter:: desk:: events:: limits:: own:: passkeys:: payapp:: programs:: push:: risk:: roles:: stuck:: villages:: vouchers::
 }
 

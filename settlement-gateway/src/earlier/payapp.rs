@@ -188,7 +188,7 @@ async fn risk_profile(State(app): App, User(me): User) -> Answer {
             json!({ "value": value, "importance": importance, "direction": if *points > 0 { "bad" } else { "good" } }),
         )
     };
-    let level = LEVELS.iter().find(|it| risk.score < it.0).map_or("very_high", |it| it.1);
+    let level = level(risk.score);
     Ok(Json(json!({
         "risk_score": risk.score, "risk_level": level,
         "offline_limit": major(risk.allowed_minor, currency),
@@ -598,8 +598,11 @@ fn signed(token: &Token, currency: Currency, key: &SigningKey) -> Value {
     told
 }
 
-/// Each is for the scores below.
-const LEVELS: [(f64, &str); 4] = [(0.2, "very_low"), (0.4, "low"), (0.6, "medium"), (0.8, "high")];
+fn level(score: f64) -> &'static str {
+    let below = [(0.2, "very_low"), (0.4, "low"), (0.6, "medium"), (0.8, "high")];
+    below.iter().find(|it| score < it.0).map_or("very_high", |it| it.1)
+}
+
 const TIERS: [&str; 4] = ["Unverified", "Basic", "Full KYC", "Premium"];
 
 /// The app's name, the value, and the points of the bank's card.
@@ -662,4 +665,17 @@ fn explanation(risk: &Risk, level: &str, currency: Currency) -> String {
     let next =
         risk.why.next.iter().filter(|it| it.way != "money").map(|it| risk::says_next(it, sum));
     [own].into_iter().chain(against).chain(next).collect::<Vec<_>>().join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_level_begins_at_its_bound() {
+        let levels = ["very_low", "low", "medium", "high", "very_high"];
+        let of = |thousandths| level(Score(thousandths).number());
+        assert_eq!([0, 200, 400, 600, 800].map(of), levels);
+        assert_eq!([199, 399, 599, 799, 1_000].map(of), levels);
+    }
 }

@@ -103,6 +103,30 @@ async fn a_bad_item_spoils_no_other() {
     .await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn what_is_too_much_for_one_request_is_left_for_the_next_or_refused_in_json() {
+    at_bank(|bank| {
+        let (asha, shop) = (bank.user("asha", 1_000), bank.shop("chai"));
+        let mut blobs = vec![asha.blob(&shop, 0.0); 1_999];
+        blobs.extend([1.0, 2.0].map(|it| asha.blob(&shop, it)));
+        let answer = asha.post(SYNC, &json!({ "blobs": blobs }));
+        assert_eq!((answer["results"].as_array().unwrap().len(), bank.booked(&shop)), (2_000, 100));
+        assert_eq!(asha.sync(&blobs[2_000]), "accepted: Settled");
+
+        for (path, bytes) in [(SYNC, 4 << 20), ("/api/tokens/request", 16 << 10)] {
+            let of =
+                |length: usize| asha.send("POST", path, &format!("{{}}{}", " ".repeat(length - 2)));
+            let (status, answer, _) = of(bytes + 1);
+            assert_eq!(
+                (of(bytes).0, status, answer["detail"].is_string()),
+                (200, 413, true),
+                "{path}"
+            );
+        }
+    })
+    .await;
+}
+
 fn signed(blob: &Value, key: &SigningKey) -> Value {
     let fields = ["amount", "id", "nonce", "receiver_id", "sender_id", "timestamp"]
         .map(|it| format!("\"{it}\": {}", blob[it]));

@@ -237,6 +237,38 @@ async fn owner_and_desk_revoke_what_was_not_reported_as_spent() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn who_has_registered_twice_revokes_the_tokens_of_both() {
+    at_bank(|bank| {
+        let (both, shop) = (["asha", "again"].map(|it| bank.user(it, 1_000)), bank.shop("chai"));
+        let tokens = both.each_ref().map(|it| it.tokens(Some(100.0)).remove(0));
+        bank.on(&both[0], "merge", &json!({ "other": both[1].account() }));
+        assert_eq!(both[0].post("/api/tokens/revoke", &json!({}))["revoked_count"], 2);
+        for (user, token) in both.iter().zip(&tokens) {
+            assert_eq!(
+                shop.hand_in(&spent(token, Some(&shop), 1.0)),
+                "failed: Token has been revoked"
+            );
+            assert_eq!(bank.booked(user), 100_000);
+        }
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_app_that_starts_again_and_again_gets_no_more_than_a_thousand_tokens() {
+    at_bank(|bank| {
+        let (asha, shop) = (bank.user("asha", 1_000), bank.shop("chai"));
+        let ask = || asha.tokens(Some(385.0));
+        let all: Vec<Value> = (0..250).flat_map(|_| ask()).collect();
+        assert_eq!((all.len(), ask().len(), bank.booked(&asha)), (1_000, 0, 61_500));
+        // The oldest is still good, and makes room.
+        assert_eq!(shop.hand_in(&spent(&all[0], Some(&shop), 200.0)), SETTLED);
+        assert_eq!(ask().len(), 4);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn what_the_bank_has_stopped_waits_and_no_phone_is_told_a_limit() {
     at_bank(|bank| {
         let (asha, shop) = (bank.user("asha", 450), bank.shop("chai"));

@@ -148,11 +148,16 @@ async fn set_aside(
 /// Makes all tokens void that were not reported as spent, and puts their money back. Returns how many were active.
 pub(crate) async fn revoke(app: &Service, me: &Customer) -> Result<usize, Problem> {
     app.counter.labels(&me.key)?;
-    let _turn = turn(app, me.account(None)?.0).await;
-    let purse = Purse::of(app, me).await?;
-    cover::void(app, purse.account).await?;
-    purse.cover.release(app, purse.spare()).await?;
-    Ok(purse.active().len())
+    let mut count = 0;
+    // Two customers who were merged may both have had some.
+    for (account, _) in &me.accounts {
+        let _turn = turn(app, *account).await;
+        let purse = Purse::at(app, me, *account).await?;
+        cover::void(app, purse.account).await?;
+        purse.cover.release(app, purse.spare()).await?;
+        count += purse.active().len();
+    }
+    Ok(count)
 }
 
 /// What payer or payee says of a token.
