@@ -498,12 +498,13 @@ impl Standing {
 }
 
 /// The app's status and words for the bank's reasons. Others keep their own.
-const WORDS: [(&str, u16, &str); 16] = [
+const WORDS: [(&str, u16, &str); 17] = [
     ("email-taken", 400, "Email already registered"),
     ("phone-taken", 400, "Phone number already registered"),
     ("no-login", 401, "Invalid email or password"),
     ("no-account", 403, "Account is deactivated"),
     ("no-limit", 403, "Offline payments denied due to high risk score"),
+    ("cannot-wait", 403, "The bank's rules allow no tokens just now: ask your bank"),
     ("paused", 403, "The account is paused: ask your bank"),
     ("amount", 400, "Invalid amount"),
     ("funds", 400, "Insufficient balance"),

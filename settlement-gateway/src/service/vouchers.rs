@@ -7,6 +7,7 @@ pub(super) mod own;
 pub(crate) mod take;
 
 use super::command::{Call, Command, act, change, find, read};
+use super::customer::apps::tokens;
 use super::days::parse_day;
 use super::holds::{Found, settle};
 use super::money::{key_used, operate};
@@ -363,7 +364,7 @@ async fn stop(app: &Service, sheet: Sheet) -> Result<Told, Problem> {
         look(app, &sheet).await?
     {
         if sheet.is_cover {
-            cover::void(app, CustomerId(sheet.account)).await?;
+            tokens::before_stop(app, &sheet).await?;
         }
         app.registered(move |register| holds::refuse(register, &hold, hold.by)).await?;
     }

@@ -342,6 +342,8 @@ async fn the_banks_rules_hold_and_refuse_at_this_door_too() {
                 .starts_with("rejected: The bank does not make such a payment (a new payee)")
         );
         rule("hold");
+        let none = "The bank's rules allow no tokens just now: ask your bank";
+        asha.refused("/api/tokens/request", &json!({}), 403, none);
         let (paid, blob) = (asha.pay(&shop, 200.0), asha.blob(&shop, 150.0));
         assert_eq!(
             (&paid["status"], &paid["receiver_credited"]),

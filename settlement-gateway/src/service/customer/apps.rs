@@ -14,7 +14,7 @@ use crate::register::apps::{self, Dated, Profile, TOKENS, Token};
 use crate::register::holders;
 use crate::service::money::no_funds;
 use crate::service::vouchers::cover::Cover;
-use crate::service::{Service, calls, risk, switches};
+use crate::service::{Service, calls, risk, switches, transfers};
 use crate::wire::risk::Risk;
 use crate::wire::switches::Way;
 use hundi_api::counter::{Payment, Waited};
@@ -149,9 +149,15 @@ pub(crate) async fn pay_online(
     to: CustomerId,
     minor: u64,
 ) -> Result<Payment, Problem> {
-    match pay(app, me, reference(me, key)?, (me.account(None)?.0, to), minor).await {
+    let (purse, reference) = (Purse::of(app, me).await?, reference(me, key)?);
+    // The account may have money that shops wait for.
+    if (purse.balance() + 1..=purse.cover.free).contains(&minor)
+        && transfers::made(app, reference).await?.is_none()
+    {
+        return Err(no_funds());
+    }
+    match pay(app, me, reference, (purse.account, to), minor).await {
         Err(refused) if refused.is_because("funds") || refused.is_because("tier") => {
-            let purse = Purse::of(app, me).await?;
             if minor > purse.balance() {
                 return Err(no_funds());
             }
@@ -161,7 +167,7 @@ pub(crate) async fn pay_online(
             let [free, spare] =
                 [purse.cover.free, purse.spare()].map(|it| show(it, purse.currency));
             let detail = format!(
-                "you can pay {free} online: {spare} is set aside for paying offline. Pay offline, or ask your bank"
+                "you can pay {free} online: {spare} is set aside for paying offline. Pay less, or pay offline"
             );
             Err(Problem::conflict(detail).because("set-aside"))
         }

@@ -72,7 +72,7 @@ async fn tokens_are_signed_and_their_money_is_set_aside_once() {
         assert_eq!(asha.get("/api/tokens/active")["tokens"], json!(later[2]));
         assert_eq!((bank.booked(&asha), asha.balance()), (150_000, json!(2_000.0)));
         asha.refused(REQUEST, &json!({ "requested_amount": -1 }), 400, "Invalid amount");
-        let detail = "You can pay 1500.00 INR online: 500.00 INR is set aside for paying offline. Pay offline, or ask your bank";
+        let detail = "You can pay 1500.00 INR online: 500.00 INR is set aside for paying offline. Pay less, or pay offline";
         asha.refused("/api/payments/online", &online(&shop, 1_600.0), 400, detail);
         asha.pay(&shop, 1_500.0);
         assert_eq!(shop.hand_in(&spent(&first[0], Some(&shop), 200.0)), SETTLED);
@@ -231,6 +231,72 @@ async fn owner_and_desk_revoke_what_was_not_reported_as_spent() {
         assert_eq!(
             (take(&tokens[0]), bank.booked(&asha)),
             ("failed: Token has been revoked".to_owned(), 193_000)
+        );
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_was_reported_as_spent_is_kept_for_the_shop() {
+    at_bank(|bank| {
+        let (shop, other) = (bank.shop("chai"), bank.shop("store"));
+        let spend_two = |user: &App, between: &dyn Fn()| {
+            let tokens = [0; 2].map(|_| user.tokens(None).remove(0));
+            between();
+            assert_eq!(
+                tokens.each_ref().map(|it| user.hand_in(&spent(it, None, 450.0))),
+                [SETTLED; 2]
+            );
+            user.refused(
+                "/api/payments/online",
+                &online(&other, 100.01),
+                400,
+                "Insufficient balance",
+            );
+            tokens
+        };
+        let collect = |tokens: [Value; 2]| {
+            assert_eq!(
+                tokens.map(|it| shop.hand_in(&spent(&it, Some(&shop), 450.0))),
+                [COLLECTED; 2]
+            );
+        };
+        // More is set aside, so no other door pays it out.
+        let asha = bank.user("asha", 1_000);
+        let tokens = spend_two(&asha, &|| ());
+        assert_eq!((bank.booked(&asha), asha.balance()), (10_000, json!(100.0)));
+        collect(tokens);
+
+        // Where a rule forbids that, the app at least does not, and still repeats an answer.
+        let (ravi, path) = (bank.user("ravi", 1_000), "/api/payments/online");
+        let rule = |action| {
+            drop(bank.staff.ok(
+                "/v1/risk/rule",
+                &json!({ "rule": "new_payee", "action": action, "above": 200 }),
+            ))
+        };
+        let tokens = spend_two(&ravi, &|| rule("refuse"));
+        let last = online(&other, 100.0);
+        assert_eq!((ravi.post(path, &last), bank.booked(&ravi)), (ravi.post(path, &last), 40_000));
+        rule("off");
+        collect(tokens);
+
+        // Nor does stopping its sheet bring it back.
+        let meena = bank.user("meena", 1_000);
+        let tokens = meena.tokens(Some(450.0));
+        assert_eq!(meena.hand_in(&spent(&tokens[0], None, 70.0)), SETTLED);
+        let own = bank.counter.with_token(&meena.token).read("/v1/vouchers");
+        let (status, why) = bank
+            .staff
+            .post(&format!("/v1/vouchers/{}/stop", own["sheets"][0]["sheet"]), &json!({}));
+        assert!(
+            status == 409 && text(&why["detail"]).starts_with("70.00 INR stays in this sheet"),
+            "{why}"
+        );
+        assert_eq!(bank.booked(&meena), 93_000);
+        assert_eq!(
+            [1, 0].map(|at| shop.hand_in(&spent(&tokens[at], Some(&shop), 70.0))),
+            ["failed: Token has been revoked", COLLECTED]
         );
     })
     .await;

@@ -6,6 +6,7 @@ use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::apps::{self, Dated, TOKENS, Token};
 use crate::register::feed::Notice;
+use crate::register::vouchers::Sheet;
 use crate::service::customer::allowed::{self, minor};
 use crate::service::customer::{Customer, Me, open_account};
 use crate::service::deeds::micros;
@@ -151,13 +152,36 @@ pub(crate) async fn revoke(app: &Service, me: &Customer) -> Result<usize, Proble
     let mut count = 0;
     // Two customers who were merged may both have had some.
     for (account, _) in &me.accounts {
-        let _turn = turn(app, *account).await;
-        let purse = Purse::at(app, me, *account).await?;
-        cover::void(app, purse.account).await?;
-        purse.cover.release(app, purse.spare()).await?;
-        count += purse.active().len();
+        count += revoke_at(app, me, *account).await?.active().len();
     }
     Ok(count)
+}
+
+/// The same for one account. Returns how it stood before.
+async fn revoke_at(app: &Service, me: &Customer, account: CustomerId) -> Result<Purse, Problem> {
+    let _turn = turn(app, account).await;
+    let purse = Purse::at(app, me, account).await?;
+    cover::void(app, account).await?;
+    purse.cover.release(app, purse.spare()).await?;
+    Ok(purse)
+}
+
+/// Before a sheet with their money is stopped, tokens become void. Fails if some of that money stays for the shops.
+pub(crate) async fn before_stop(app: &Service, sheet: &Sheet) -> Result<(), Problem> {
+    let account = CustomerId(sheet.account);
+    cover::void(app, account).await?;
+    let Some(me) = owner(app, account).await? else { return Ok(()) };
+    if Purse::at(app, &me, account).await?.owed() == 0 {
+        return Ok(());
+    }
+    let currency = revoke_at(app, &me, account).await?.currency;
+    match cover::left(app, sheet).await? {
+        0 => Ok(()),
+        left => Err(Problem::conflict(format!(
+            "{} stays in this sheet for the shops that were paid with it. The other tokens are void, and their money has returned",
+            show(left, currency)
+        ))),
+    }
 }
 
 /// What payer or payee says of a token.
@@ -245,12 +269,27 @@ pub(crate) async fn redeem(
         (None, Some(reported)) => {
             (reported == spent.minor).then_some(Redeemed::Before).ok_or_else(used)
         }
-        (None, None) => {
-            let minor = spent.minor;
-            keep(app, token, move |it| it.reported = it.reported.or(Some(minor))).await?;
-            count(app, account, spent.minor).await.map(|()| Redeemed::Reported)
-        }
+        (None, None) => report(app, (&payer, &purse), token, spent.minor).await,
     }
+}
+
+/// Notes what a payer has spent. Where that is beyond what is set aside, more is: as far as the account and the rules allow.
+async fn report(
+    app: &Service,
+    (payer, purse): (&Me, &Purse),
+    token: &Token,
+    minor: u64,
+) -> Result<Redeemed, Problem> {
+    let Purse { cover, most, .. } = purse;
+    let lacking = (purse.owed() + minor).saturating_sub(cover.left()).min(cover.free).min(*most);
+    if lacking > 0
+        && let Err(trouble) = cover.fill(app, payer, lacking, now() + COVER).await
+        && trouble.is_ours()
+    {
+        return Err(trouble);
+    }
+    keep(app, token, move |it| it.reported = it.reported.or(Some(minor))).await?;
+    count(app, purse.account, minor).await.map(|()| Redeemed::Reported)
 }
 
 /// Changes a token, whichever gateway does at the same time.
