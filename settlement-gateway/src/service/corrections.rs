@@ -48,6 +48,10 @@ async fn close(Call { app, at: account, .. }: Call) -> Result<Account, Problem> 
         in_sheets += super::vouchers::cover::left(&app, &sheet).await?;
     }
     for (sum, advice) in [
+        (
+            super::customer::apps::tokens::owed(&app, customer).await?,
+            "were paid with its tokens: wait for the shops, 30 days at most",
+        ),
         (in_sheets, "are set aside for its vouchers or tokens: stop their sheets first"),
         (held.balance_minor, "are on it: pay them out first"),
         (

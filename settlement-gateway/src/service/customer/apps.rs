@@ -78,8 +78,7 @@ impl Purse {
 
     /// Tokens that were reported as spent and wait for their payees, with those sums.
     pub(crate) fn waiting(&self) -> impl Iterator<Item = (&Token, u64)> {
-        let open = self.tokens.iter().filter(|it| !it.is_taken && now() < tokens::end(it));
-        open.filter_map(|it| Some((it, it.reported?)))
+        tokens::waiting(&self.tokens)
     }
 
     /// All of that.

@@ -36,8 +36,20 @@ pub(crate) fn issued(token: &Token) -> u64 {
 }
 
 /// Until when its payee can bring it.
-pub(super) fn end(token: &Token) -> u64 {
+fn end(token: &Token) -> u64 {
     issued(token) + if token.reported.is_some() || token.is_taken { WAIT } else { LIFE + GRACE }
+}
+
+/// Those that were reported as spent and wait for their payees, with those sums.
+pub(super) fn waiting(tokens: &[Token]) -> impl Iterator<Item = (&Token, u64)> {
+    let open = tokens.iter().filter(|it| !it.is_taken && now() < end(it));
+    open.filter_map(|it| Some((it, it.reported?)))
+}
+
+/// What shops wait for from an account.
+pub(crate) async fn owed(app: &Service, account: CustomerId) -> Result<u64, Problem> {
+    let all = app.registered(move |register| TOKENS.about(register, &account.0)).await?;
+    Ok(waiting(&all).map(|(_, minor)| minor).sum())
 }
 
 /// The largest first, as far as they reach.
@@ -171,7 +183,7 @@ pub(crate) async fn before_stop(app: &Service, sheet: &Sheet) -> Result<(), Prob
     let account = CustomerId(sheet.account);
     cover::void(app, account).await?;
     let Some(me) = owner(app, account).await? else { return Ok(()) };
-    if Purse::at(app, &me, account).await?.owed() == 0 {
+    if owed(app, account).await? == 0 {
         return Ok(());
     }
     let currency = revoke_at(app, &me, account).await?.currency;
