@@ -100,8 +100,8 @@ export function openHere() {
   if (!worker) start();
 }
 
-/** Whether somebody has touched the page since it was opened. */
-let touched = false;
+/** Whether somebody has touched the page, or has opened it with a link that another load would lose. */
+let touched = Boolean(brought.request || brought.invitation);
 /** Whether a newer page has taken over: this one goes on with what it has, and is loaded anew before it needs more. */
 let stale = false;
 

@@ -5,6 +5,7 @@ mod dead_ends;
 mod groups;
 mod moments;
 mod notify;
+mod updates;
 mod village;
 mod vouchers;
 
@@ -13,8 +14,6 @@ use hundi_testnet::browser::{Driver, INSECURE, Window};
 use hundi_testnet::camera::film;
 use hundi_testnet::counter::{Counter, PHONE};
 use hundi_testnet::road::Road;
-use hundi_testnet::town::paths;
-use hundi_testnet::town::world::copy_dir;
 use serde_json::{Value, json};
 use std::path::Path;
 use std::time::Duration;
@@ -271,8 +270,8 @@ fn a_code_that_nobody_scanned_makes_nobody_pay_twice() {
 }
 
 #[test]
-fn a_second_tab_a_frozen_one_and_a_new_page_lose_nothing() {
-    let mut bank = Counter::open().unwrap();
+fn a_second_tab_and_a_frozen_one_lose_nothing() {
+    let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
     let url = ravi.run("return location.href").unwrap();
@@ -290,29 +289,6 @@ fn a_second_tab_a_frozen_one_and_a_new_page_lose_nothing() {
     ravi.sees("Hold this to").unwrap();
     ravi.press("Cancel").unwrap();
     ravi.sees("Pay somebody").unwrap();
-
-    // A new version of the page is there: it begins with a start of the page, never in the middle.
-    keeps_page(&ravi);
-    let page = tempfile::tempdir().unwrap();
-    copy_dir(&paths::page().unwrap(), page.path()).unwrap();
-    let words = page.path().join("words/en.json");
-    let newer = std::fs::read_to_string(&words).unwrap().replace("Pay somebody", "Pay someone");
-    std::fs::write(&words, newer).unwrap();
-    std::fs::remove_file(words.with_added_extension("gz")).unwrap();
-    bank.serve(page.path()).unwrap();
-    let found = "return navigator.serviceWorker.getRegistration().then((it) => it.update()).then(() => true, () => false)";
-    ravi.until(|| Ok(ravi.run(found)? == true), "the page's next version").unwrap();
-    let waits =
-        "return navigator.serviceWorker.getRegistration().then((it) => Boolean(it.waiting))";
-    ravi.until(|| Ok(ravi.run(waits)? == true), "a version that waits").unwrap();
-    assert!(ravi.text().unwrap().contains("Pay somebody"), "it changes under somebody's hands");
-    let is_new = || {
-        ravi.run("location.reload()")?;
-        ravi.sees("₹1,000 until")?;
-        Ok(ravi.text()?.contains("Pay someone"))
-    };
-    ravi.until(is_new, "the next version").unwrap();
-    ravi.sees("₹1,000 until").unwrap();
 }
 
 #[test]

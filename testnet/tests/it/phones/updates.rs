@@ -1,0 +1,77 @@
+//! A bank serves a new version of the page. It begins with a start of the page, never in the middle.
+//!
+//! No test loads a page while one keeper hands over to the next: under a driver, Chromium may never finish such a load.
+
+use super::keeps_page;
+use hundi_testnet::browser::{Driver, Window};
+use hundi_testnet::counter::Counter;
+use hundi_testnet::town::paths;
+use hundi_testnet::town::world::copy_dir;
+use serde_json::json;
+use std::time::{Duration, Instant};
+
+const WAITS: &str =
+    "return navigator.serviceWorker.getRegistration().then((it) => Boolean(it.waiting))";
+/// How long a keeper is left alone before it is stopped.
+const IDLE: Duration = Duration::from_secs(5);
+
+/// Has the phone fetch a version that says "Pay someone".
+fn fetch_next(bank: &mut Counter, phone: &Window<'_>) {
+    keeps_page(phone);
+    let page = bank.dir().join("next");
+    copy_dir(&paths::page().unwrap(), &page).unwrap();
+    let words = page.join("words/en.json");
+    let newer = std::fs::read_to_string(&words).unwrap().replace("Pay somebody", "Pay someone");
+    std::fs::write(&words, newer).unwrap();
+    std::fs::remove_file(words.with_added_extension("gz")).unwrap();
+    bank.serve(&page).unwrap();
+    let found = "return navigator.serviceWorker.getRegistration().then((it) => it.update()).then(() => true, () => false)";
+    phone.until(|| Ok(phone.run(found)? == true), "the page's next version").unwrap();
+    phone.until(|| Ok(phone.run(WAITS)? == true), "a version that waits").unwrap();
+    assert!(phone.text().unwrap().contains("Pay somebody"), "it changes under somebody's hands");
+}
+
+/// Waits until no version waits. Any request at the wrong moment keeps the old keeper running, and a browser with a driver never
+/// stops an idle one.
+fn handed_over(phone: &Window<'_>) {
+    let mut since = Instant::now();
+    let is_done = || {
+        let waits = phone.run(WAITS).ok().and_then(|it| it.as_bool());
+        if waits == Some(true) && since.elapsed() > IDLE {
+            phone.command("ServiceWorker.enable", &json!({}))?;
+            phone.command("ServiceWorker.stopAllWorkers", &json!({}))?;
+            since = Instant::now();
+        }
+        Ok(waits == Some(false))
+    };
+    phone.until(is_done, "the next keeper").unwrap();
+}
+
+#[test]
+fn a_new_page_begins_with_the_next_start() {
+    let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
+    fetch_next(&mut bank, &ravi);
+    ravi.run("document.body.replaceChildren(); location.reload()").unwrap();
+    ravi.sees("₹1,000 until").unwrap();
+    handed_over(&ravi);
+    ravi.sees("Pay someone").unwrap();
+    ravi.sees("₹1,000 until").unwrap();
+}
+
+#[test]
+fn a_new_page_takes_no_scanned_link_off_the_screen() {
+    let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
+    fetch_next(&mut bank, &ravi);
+    ravi.run("location.hash = 'scanned'").unwrap();
+    ravi.sees("This is not a request for money").unwrap();
+    // Another tab has the next version begin.
+    let begin = "navigation.onnavigate = () => { window.isLeft = true; };
+        navigator.serviceWorker.oncontrollerchange = () => { window.stays = !window.isLeft; };
+        return navigator.serviceWorker.getRegistration().then((it) => it.waiting.postMessage('begin'))";
+    ravi.run(begin).unwrap();
+    handed_over(&ravi);
+    ravi.until(|| Ok(ravi.run("return window.stays")? == true), "a page that stays").unwrap();
+    ravi.sees("This is not a request for money").unwrap();
+}
