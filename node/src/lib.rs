@@ -19,9 +19,11 @@ pub mod near;
 pub mod pages;
 pub mod paper;
 pub mod qr;
+pub mod runtime;
 pub mod serve;
 pub mod store;
 pub mod telemetry;
+pub mod websocket;
 
 /// The engine, for whoever drives a node as part of something larger: the gateway.
 pub use hundi_engine as engine;

@@ -6,6 +6,7 @@ mod vouchers;
 use crate::daemon::Daemon;
 use crate::home::HomeError;
 use crate::serve;
+use crate::websocket::{self, Limits};
 use axum::Router;
 use axum::extract::State;
 use axum::extract::ws::{Message, WebSocket, WebSocketUpgrade};
@@ -13,6 +14,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use board::Files;
+use futures::future::BoxFuture;
 use futures::{Sink, SinkExt, Stream, StreamExt};
 use hundi_engine::board::{Board, MESSAGE_BYTES_MAX, Question};
 use hundi_ledger::codec;
@@ -31,8 +33,11 @@ use vouchers::{Banks, Shelf};
 
 /// Pages that are connected at once: some more than the node serves, which says who goes for a newcomer.
 pub const SOCKETS_MAX: usize = 320;
-/// What is read from one at a time: most say little, and each has its own.
-const READ_BYTES: usize = 2048;
+/// Messages on a page's link.
+const LINK: Limits =
+    Limits { incoming_bytes_max: SOCKET_BYTES_MAX, outgoing_bytes_max: SOCKET_BYTES_MAX };
+/// Messages of a visit. The longest answer is a full set of voucher codes.
+const VISIT: Limits = Limits { incoming_bytes_max: MESSAGE_BYTES_MAX, outgoing_bytes_max: 1 << 20 };
 /// Pages that are at the board at once, and for how long each one.
 const VISITS: (usize, Duration) = (64, Duration::from_secs(30));
 /// For whoever types the address of a box into a browser.
@@ -63,17 +68,17 @@ impl Door {
     pub fn carry(&self, upgrade: WebSocketUpgrade) -> Option<Response> {
         let place = (Arc::clone(&self.places).try_acquire_owned().ok()?, serve::socket_place()?);
         let sockets = self.daemon.sockets().clone();
-        let upgrade = upgrade.max_message_size(SOCKET_BYTES_MAX).max_frame_size(SOCKET_BYTES_MAX);
-        let upgrade = upgrade.read_buffer_size(READ_BYTES).write_buffer_size(0);
-        Some(upgrade.on_upgrade(move |socket| async move {
-            let _place = place;
-            sockets.carry(frames(socket), false).await;
+        Some(websocket::accept(upgrade, LINK, move |socket| {
+            Box::pin(async move {
+                let _place = place;
+                sockets.carry(frames(socket), false).await;
+            })
         }))
     }
 }
 
 /// The binary messages of a socket; it ends with anything else that says something.
-fn frames(socket: WebSocket) -> impl Stream<Item = Vec<u8>> + Sink<Vec<u8>> + Unpin + Send {
+fn frames(socket: &mut WebSocket) -> impl Stream<Item = Vec<u8>> + Sink<Vec<u8>> + Unpin + Send {
     let frames = socket.take_while(|message| {
         ready(matches!(message, Ok(Message::Binary(_) | Message::Ping(_) | Message::Pong(_))))
     });
@@ -89,7 +94,7 @@ fn frames(socket: WebSocket) -> impl Stream<Item = Vec<u8>> + Sink<Vec<u8>> + Un
 }
 
 /// Answers one page's questions at the board. It ends with the first that is none, or that the disk does not take.
-async fn visit(socket: WebSocket, board: Arc<Mutex<Files>>) -> Option<()> {
+async fn visit(socket: &mut WebSocket, board: Arc<Mutex<Files>>) -> Option<()> {
     let mut frames = frames(socket);
     loop {
         let (asked, board) = (frames.next().await?, Arc::clone(&board));
@@ -106,7 +111,7 @@ async fn visit(socket: WebSocket, board: Arc<Mutex<Files>>) -> Option<()> {
 }
 
 /// Answers a page's one question at the shelf for vouchers.
-async fn hand_over(socket: WebSocket, shelf: Arc<Mutex<Shelf>>, daemon: Daemon) -> Option<()> {
+async fn hand_over(socket: &mut WebSocket, shelf: Arc<Mutex<Shelf>>, daemon: Daemon) -> Option<()> {
     let mut frames = frames(socket);
     let visit = serde_json::from_slice(&frames.next().await?).ok()?;
     let banks = daemon.ask(|engine, _| Banks::of(engine.replica())).await.ok()?;
@@ -117,18 +122,19 @@ async fn hand_over(socket: WebSocket, shelf: Arc<Mutex<Shelf>>, daemon: Daemon) 
 }
 
 /// Lets a page in for a visit, if there is a place.
-fn admit<F: Future<Output = Option<()>> + Send + 'static>(
+fn admit(
     places: &Arc<Semaphore>,
     upgrade: WebSocketUpgrade,
-    visit: impl FnOnce(WebSocket) -> F + Send + 'static,
+    visit: impl for<'a> FnOnce(&'a mut WebSocket) -> BoxFuture<'a, Option<()>> + Send + 'static,
 ) -> Response {
     let Ok(place) = Arc::clone(places).try_acquire_owned() else {
         return StatusCode::SERVICE_UNAVAILABLE.into_response();
     };
-    let upgrade = upgrade.max_message_size(MESSAGE_BYTES_MAX).max_frame_size(MESSAGE_BYTES_MAX);
-    upgrade.on_upgrade(move |socket| async move {
-        let _place = place;
-        let _ended = timeout(VISITS.1, visit(socket)).await;
+    websocket::accept(upgrade, VISIT, move |socket| {
+        Box::pin(async move {
+            let _place = place;
+            let _ended = timeout(VISITS.1, visit(socket)).await;
+        })
     })
 }
 
@@ -147,9 +153,11 @@ pub async fn serve(
     let board = Arc::new(Mutex::new(spawn_blocking(|| Files::open(groups)).await?));
     let places = Arc::new(Semaphore::new(VISITS.0));
     let (same, node) = (Arc::clone(&places), daemon.clone());
-    let at_board = async move |upgrade| admit(&places, upgrade, |socket| visit(socket, board));
-    let at_shelf =
-        async move |upgrade| admit(&same, upgrade, |socket| hand_over(socket, shelf, node));
+    let at_board =
+        async move |upgrade| admit(&places, upgrade, |socket| Box::pin(visit(socket, board)));
+    let at_shelf = async move |upgrade| {
+        admit(&same, upgrade, |socket| Box::pin(hand_over(socket, shelf, node)))
+    };
     let link = async |State(door): State<Door>, upgrade: WebSocketUpgrade| {
         door.carry(upgrade).unwrap_or_else(|| StatusCode::SERVICE_UNAVAILABLE.into_response())
     };

@@ -13,6 +13,7 @@ use axum::routing::get;
 use futures::stream::SplitSink;
 use futures::{SinkExt, StreamExt};
 use hundi_node::api::guard;
+use hundi_node::websocket::{self, Limits};
 use std::future::ready;
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,8 +26,8 @@ const PROTOCOL: &str = "hundi";
 const PING_EVERY: Duration = Duration::from_secs(45);
 /// Who takes nothing for so long comes back with its cursor.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// Followers say nothing but that they are there.
-const MESSAGE_BYTES_MAX: usize = 256;
+/// Followers send only control frames. The longest event lists the accounts and postings of one journal event: a few kilobytes.
+const LIMITS: Limits = Limits { incoming_bytes_max: 256, outgoing_bytes_max: 64 << 10 };
 
 /// At which address somebody asks.
 #[derive(Clone, Copy, Debug)]
@@ -68,21 +69,19 @@ async fn open(
     let token = guard::bearer(&headers).or(offered).map(str::to_owned);
     let (wanted, after) = asked(which)?.of(whose(&app, side, token.as_deref()).await?)?;
     let follower = Follower::new(Arc::clone(&app), wanted, after).await?;
-    let upgrade = upgrade
-        .protocols([PROTOCOL])
-        .max_message_size(MESSAGE_BYTES_MAX)
-        .max_frame_size(MESSAGE_BYTES_MAX);
-    let upgrade = upgrade.read_buffer_size(MESSAGE_BYTES_MAX).write_buffer_size(0);
-    Ok(upgrade.on_upgrade(move |socket| async move {
-        let (mut to, from) = socket.split();
-        let hears = from.take_while(|heard| ready(!matches!(heard, Ok(Message::Close(_)) | Err(_))));
-        let (code, reason) = tokio::select! {
-            ended = carry(&app, (side, token), follower, &mut to) => ended,
-            _ = hears.count() => (close_code::NORMAL, ""),
-            () = app.feed.followers.stopped.cancelled() => (close_code::RESTART, "the gateway stops"),
-        };
-        let farewell = Message::Close(Some(CloseFrame { code, reason: reason.into() }));
-        let _heard = timeout(Duration::from_secs(1), to.send(farewell)).await;
+    Ok(websocket::accept(upgrade.protocols([PROTOCOL]), LIMITS, move |socket| {
+        Box::pin(async move {
+            let (mut to, from) = socket.split();
+            let hears =
+                from.take_while(|heard| ready(!matches!(heard, Ok(Message::Close(_)) | Err(_))));
+            let (code, reason) = tokio::select! {
+                ended = carry(&app, (side, token), follower, &mut to) => ended,
+                _ = hears.count() => (close_code::NORMAL, ""),
+                () = app.feed.followers.stopped.cancelled() => (close_code::RESTART, "the gateway stops"),
+            };
+            let farewell = Message::Close(Some(CloseFrame { code, reason: reason.into() }));
+            let _heard = timeout(websocket::CLOSE_TIMEOUT, to.send(farewell)).await;
+        })
     }))
 }
 
@@ -91,7 +90,7 @@ async fn carry(
     app: &Service,
     (side, token): (Side, Option<String>),
     mut follower: Follower,
-    socket: &mut SplitSink<WebSocket, Message>,
+    socket: &mut SplitSink<&mut WebSocket, Message>,
 ) -> (u16, &'static str) {
     let again = (close_code::AGAIN, "connect again, with your last cursor");
     let mut pings = interval_at(Instant::now() + PING_EVERY, PING_EVERY);

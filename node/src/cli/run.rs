@@ -38,7 +38,7 @@ const LINKS: usize = 64;
 
 pub(super) fn run(home: &Home, args: RunArgs) -> Result<Report, Failure> {
     hundi_node::telemetry::start();
-    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
+    let runtime = hundi_node::runtime::start();
     let runtime = runtime.context("cannot start the runtime").map_err(Failure::lacks)?;
     runtime.block_on(serve(home, args))
 }

@@ -146,7 +146,7 @@ pub(super) fn run(home: Home, args: RunArgs) -> Result<Report, Failure> {
             "no setting belongs to this environment variable: docs/gateway.toml lists them all"
         );
     }
-    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
+    let runtime = hundi_node::runtime::start();
     let runtime = runtime.context("cannot start the runtime").map_err(Failure::lacks)?;
     let report = runtime.block_on(until_told(home, settings));
     if report.is_err() {
