@@ -9,6 +9,7 @@ use crate::api::{health, router};
 use crate::bank::handle::{AskBankError, BankHandle};
 use crate::bank::keeper::{Loaded, load_with_records};
 use crate::bank::task::{self, BankTaskError};
+use crate::clock::Clock;
 use crate::config::{self, Config};
 use crate::earlier::{self, Earlier};
 use crate::keys;
@@ -101,6 +102,14 @@ pub fn register_file(home: &Home) -> PathBuf {
 /// # Errors
 /// See [`BuildError`].
 pub async fn build(config: Config) -> Result<Application, BuildError> {
+    build_with_clock(config, Clock::system()).await
+}
+
+/// Like [`build`], with another clock.
+///
+/// # Errors
+/// See [`BuildError`].
+pub async fn build_with_clock(config: Config, clock: Clock) -> Result<Application, BuildError> {
     let Config {
         home, access, store, listen, api, monitoring, mdns, reach, peers, bluetooth, ..
     } = config;
@@ -123,7 +132,7 @@ pub async fn build(config: Config) -> Result<Application, BuildError> {
         Some(people) => Some(open_people(people).await?),
     };
     let earlier = open_earlier(config.earlier).await?;
-    let monitor = Arc::new(Monitor::new());
+    let monitor = Arc::new(Monitor::new(clock.clone()));
     let monitoring = answer_monitoring(monitoring, &monitor).await?;
     let opened =
         open_journal(store, &home, &network, number, config.operations_file.clone()).await?;
@@ -197,7 +206,8 @@ pub async fn build(config: Config) -> Result<Application, BuildError> {
     let name = network.bank(number).map(|bank| bank.name.to_string()).unwrap_or_default();
     let people_url = people.as_ref().map(|(_, url, _)| url.clone());
     let shared = Arc::new(Service {
-        counter: Counter::new(journal.is_shared()),
+        counter: Counter::new(journal.is_shared(), &clock),
+        clock,
         bank,
         daemon,
         journal,

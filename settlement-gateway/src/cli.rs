@@ -4,6 +4,7 @@ mod accounts;
 mod books;
 mod cases;
 mod clearings;
+mod clock;
 mod events;
 mod grants;
 mod invitations;
@@ -31,6 +32,7 @@ use hundi_node::home::{Home, HomeError};
 use hundi_node::manual;
 use serde_json::json;
 use std::path::PathBuf;
+use std::time::Duration;
 
 /// Settle offline payments: a bank's node of the hundi mesh, with its books.
 #[derive(Debug, Parser)]
@@ -63,6 +65,12 @@ enum Command {
     Run(run::RunArgs),
     /// Run a bank to try, with demo customers, until interrupted. It leaves nothing behind.
     Sandbox(sandbox::SandboxArgs),
+    /// Let time pass in a sandbox: requests, vouchers, logins and limits expire.
+    AdvanceClock {
+        /// How long, as in 90s, 12h or 30d.
+        #[arg(value_parser = humantime::parse_duration)]
+        duration: Duration,
+    },
     /// Customers' accounts.
     #[command(subcommand)]
     Account(accounts::AccountCommand),
@@ -221,6 +229,7 @@ fn with_client(client: &Client, command: Command) -> Result<Report, Failure> {
     let client = &why::says(client, None);
     match command {
         Command::Account(command) => accounts::execute(client, command),
+        Command::AdvanceClock { duration } => clock::advance(client, duration),
         Command::Staff(command) => staff::execute(client, command),
         Command::ApiKey(command) => programs::key(client, command),
         Command::Webhook(command) => programs::webhook(client, command),

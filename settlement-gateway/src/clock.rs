@@ -1,125 +1,119 @@
-//! By which time the bank's thread dates what happens. A machine may start before its clock is set, or have it set by
-//! days while it runs: such a clock is doubted for some minutes, in which whoever sets clocks can set it right, and
-//! until then events are dated by what has passed since the last one. Claims do not end by it anyway: see
-//! `settlement-gateway/journal/src/state/time.rs`.
+//! The gateway's clock. Everything that dates or expires something reads it: the bank's thread, services, caches and rate limits.
+//! Time-outs of I/O and pauses between polls use real time.
 
-use crate::limits::{CLOCK_AHEAD_SECONDS_MAX, CLOCK_APART_SECONDS_MAX, CLOCK_DOUBT_SECONDS};
-use hundi_journal::bank::Bank;
-use std::time::{Instant, SystemTime, UNIX_EPOCH};
+mod jumps;
 
-/// What the machine's clock says, Unix seconds.
-pub(crate) fn now() -> u64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs()
+pub(crate) use jumps::{JumpDetector, beyond, is_doubted};
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+/// The system's clock, or a test clock that runs with it and can be moved. Clones share their offset, so several gateways, or one
+/// that restarts, can have the same time.
+#[derive(Clone, Debug, Default)]
+pub struct Clock(Option<Arc<Offset>>);
+
+/// How far a test clock is from the system's.
+#[derive(Debug, Default)]
+pub struct Offset {
+    advanced_s: AtomicU64,
+    skew_s: AtomicI64,
 }
 
-/// Whether a bank's clock may be wrong, or was: events are dated otherwise, or its network begins later than `now`. Phones go
-/// by the later time then.
-pub(crate) fn is_doubted(bank: &Bank, now: u64) -> bool {
-    let begins = u64::from(bank.network().definition().start);
-    bank.doubts_clock() || now.saturating_add(CLOCK_APART_SECONDS_MAX) < begins
-}
+impl Offset {
+    /// Moves wall and monotonic time together, as if that many seconds had passed. The route `/v1/clock/advance` also lets
+    /// bank time follow.
+    pub fn advance(&self, seconds: u32) {
+        self.advanced_s.fetch_add(seconds.into(), Ordering::SeqCst);
+    }
 
-/// By how many seconds somebody has waited longer than `most` since an event, if so. After a clock that was ahead, events
-/// are dated later than `now` and nobody can tell: then the wait is over.
-pub(crate) fn beyond(since: u64, now: u64, most: u64) -> Option<u64> {
-    now.checked_sub(since).map_or(Some(0), |waited| waited.checked_sub(most))
-}
-
-/// See the module.
-#[derive(Debug)]
-pub(crate) struct Clock {
-    begun: Instant,
-    /// The machine's clock when it was last read, and how long this had run by then, seconds.
-    seen: Option<(u64, u64)>,
-    /// The date that was given when the clock began to be doubted, and how long this had run by then.
-    doubted: Option<(u64, u64)>,
+    /// Makes wall time wrong by that many seconds, as a wrongly set machine clock is. Zero corrects it.
+    pub fn set_skew(&self, seconds: i64) {
+        self.skew_s.store(seconds, Ordering::SeqCst);
+    }
 }
 
 impl Clock {
-    pub(crate) fn new() -> Self {
-        Self { begun: Instant::now(), seen: None, doubted: None }
+    /// The system's clock, which cannot be moved.
+    pub fn system() -> Self {
+        Self(None)
     }
 
-    /// The date of what happens now, if that is not what the machine's clock says; `last` is that of the last event.
-    /// Nothing is dated before it.
-    pub(crate) fn date(&mut self, clock: u64, last: u64) -> Option<u64> {
-        self.date_after(self.begun.elapsed().as_secs(), clock, last)
+    /// A clock for tests and the sandbox. No setting of `run` selects it.
+    pub fn movable() -> Self {
+        Self(Some(Arc::default()))
     }
 
-    fn date_after(&mut self, ran: u64, clock: u64, last: u64) -> Option<u64> {
-        let was_set = self.seen.replace((clock, ran)).is_none_or(|(seen, at)| {
-            clock.abs_diff(seen + ran.saturating_sub(at)) > CLOCK_APART_SECONDS_MAX
-        });
-        if was_set {
-            // The first event of all has nothing to be compared with.
-            let expected = last == 0 || clock <= last.saturating_add(CLOCK_AHEAD_SECONDS_MAX);
-            let doubted = (!expected).then_some((last, ran));
-            if doubted.is_some() {
-                tracing::warn!(
-                    clock,
-                    last,
-                    "this machine's clock is days ahead of the last event: if it is wrong, set it \
-                     within ten minutes. After that, the bank trusts it"
-                );
-            }
-            self.doubted = doubted;
-        }
-        let Some((date, since)) = self.doubted else { return (clock < last).then_some(last) };
-        let doubted = ran.saturating_sub(since);
-        if doubted >= CLOCK_DOUBT_SECONDS {
-            self.doubted = None;
-            return None;
-        }
-        Some((date + doubted).max(last))
+    /// The handle that moves it, if it is movable.
+    pub fn offset(&self) -> Option<&Offset> {
+        self.0.as_deref()
+    }
+
+    /// Wall time in Unix seconds.
+    pub fn now(&self) -> u64 {
+        self.since_epoch().as_secs()
+    }
+
+    /// Wall time in Unix milliseconds.
+    pub(crate) fn millis(&self) -> u64 {
+        u64::try_from(self.since_epoch().as_millis()).unwrap_or(u64::MAX)
+    }
+
+    /// Wall time in Unix microseconds.
+    pub(crate) fn micros(&self) -> u64 {
+        u64::try_from(self.since_epoch().as_micros()).unwrap_or(u64::MAX)
+    }
+
+    /// Monotonic time.
+    pub(crate) fn instant(&self) -> Instant {
+        Instant::now() + self.advanced()
+    }
+
+    fn advanced(&self) -> Duration {
+        Duration::from_secs(self.offset().map_or(0, |it| it.advanced_s.load(Ordering::SeqCst)))
+    }
+
+    fn since_epoch(&self) -> Duration {
+        let system = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        let skew = self.offset().map_or(0, |it| it.skew_s.load(Ordering::SeqCst));
+        let (right, by) = (system + self.advanced(), Duration::from_secs(skew.unsigned_abs()));
+        if skew < 0 { right.saturating_sub(by) } else { right.saturating_add(by) }
+    }
+}
+
+impl governor::clock::Clock for Clock {
+    type Instant = Instant;
+
+    fn now(&self) -> Instant {
+        self.instant()
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::store::conformance::people::{BANK, network};
-    use hundi_journal::bank::Profile;
 
-    const DAY: u64 = 86_400;
+    const DAY: u32 = 86_400;
 
     #[test]
-    fn a_clock_that_goes_on_is_believed() {
-        let mut clock = Clock::new();
-        for (ran, says, last) in [(0, DAY, 0), (10, DAY + 10, DAY), (20, DAY + 21, DAY + 10)] {
-            assert_eq!(clock.date_after(ran, says, last), None);
-        }
-        // A night without a gateway, and a clock that is set back.
-        assert_eq!(Clock::new().date_after(0, 2 * DAY, DAY), None);
-        assert_eq!(clock.date_after(30, DAY / 2, DAY + 20), Some(DAY + 20));
+    fn the_system_clock_cannot_be_moved() {
+        assert!(Clock::system().offset().is_none() && Clock::default().offset().is_none());
     }
 
     #[test]
-    fn a_clock_that_is_days_ahead_dates_nothing_until_it_has_stayed() {
-        let mut clock = Clock::new();
-        assert_eq!(clock.date_after(0, 10 * DAY, DAY), Some(DAY));
-        assert_eq!(clock.date_after(60, 10 * DAY + 60, DAY), Some(DAY + 60));
-        assert_eq!(clock.date_after(90, 10 * DAY + 90, DAY + 100), Some(DAY + 100), "never back");
-        // Set right.
-        assert_eq!(clock.date_after(120, DAY + 120, DAY + 100), None);
-        // The bank was off for long.
-        let mut clock = Clock::new();
-        assert_eq!(clock.date_after(0, 10 * DAY, DAY), Some(DAY));
-        let later = CLOCK_DOUBT_SECONDS;
-        assert_eq!(clock.date_after(later, 10 * DAY + later, DAY + 5), None);
-        assert_eq!(clock.date_after(later + 5, 10 * DAY + later + 5, DAY + 5), None, "once");
-    }
-
-    #[test]
-    fn a_bank_that_was_made_on_a_clock_ahead_says_so_until_that_time_has_come() {
-        let bank = Bank::new(network(), BANK, Profile::default()).unwrap();
-        let made = u64::from(bank.network().definition().start);
-        assert!(is_doubted(&bank, made - 600));
-        assert!(!is_doubted(&bank, made - 1) && !is_doubted(&bank, made + DAY));
-    }
-
-    #[test]
-    fn nobody_waits_until_a_date_that_was_ahead_has_come() {
-        assert_eq!([DAY, DAY + 9, DAY + 12].map(|now| beyond(DAY, now, 10)), [None, None, Some(2)]);
-        assert_eq!(beyond(DAY + 3_600, DAY, 10), Some(0));
+    fn advancing_moves_both_times_and_skew_only_wall_time() {
+        let clock = Clock::movable();
+        let (wall, monotonic) = (clock.now(), clock.instant());
+        let days = || {
+            let passed = [clock.now() - wall, (clock.instant() - monotonic).as_secs()];
+            passed.map(|seconds| seconds / u64::from(DAY))
+        };
+        clock.clone().offset().unwrap().advance(3 * DAY);
+        assert_eq!(days(), [3, 3]);
+        clock.offset().unwrap().set_skew(-i64::from(DAY));
+        assert_eq!(days(), [2, 3]);
+        clock.offset().unwrap().set_skew(0);
+        assert_eq!(days(), [3, 3]);
     }
 }

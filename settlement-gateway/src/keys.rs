@@ -9,6 +9,7 @@ pub use setup::{
     InitError, Initialised, Membership, PeerBank, Places, SETTINGS_FILE, init, init_with, make_root,
 };
 
+use crate::clock::Clock;
 use certificates::{CERTIFICATES_FILE, Certified, CertifyError, REQUEST_FILE, Request, Role};
 use hsm::{Hsm, HsmError};
 use hundi_journal::input::Keys;
@@ -21,7 +22,7 @@ use hundi_node::pasted;
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 use thiserror::Error;
 
 /// The file of the root's secret, below `keys`. Nothing but making certificates needs it.
@@ -197,7 +198,7 @@ pub fn rotate(
     overlap: Duration,
 ) -> Result<Rotated, CertifyError> {
     let (network, held) = (home.network()?, certificates::held(home)?);
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
+    let now = Clock::system().now();
     let draft = |key| certificates::next(&held, network.definition(), (role, key), now, overlap);
     // Whatever speaks against it is said before there is another key.
     let name = format!("{}-{}", role.name(), draft(PublicKey([0; 32]))?.number);

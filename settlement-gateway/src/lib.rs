@@ -10,7 +10,7 @@ pub mod app;
 pub mod audit;
 pub mod backup;
 pub mod bank;
-mod clock;
+pub mod clock;
 pub mod config;
 mod door;
 pub mod earlier;

@@ -81,7 +81,7 @@ impl Intake {
         let (daemon, bank, journal) =
             (self.daemon.clone(), self.bank.clone(), Arc::clone(&self.journal));
         let (of, wake) = ((self.network, self.number), Arc::clone(&self.news));
-        let teller = Teller::new(daemon, bank, journal, of, wake);
+        let teller = Teller::new(daemon, bank, journal, of, wake, self.monitor.clock.clone());
         tokio::select! {
             () = self.listen(listener) => {}
             // What the bank hears does not end with what it tells.

@@ -2,7 +2,7 @@
 //! it has decided, the application which phase it is in; whoever asks reads it off here and
 //! never has to wait for the bank.
 
-use crate::clock;
+use crate::clock::{self, Clock};
 use crate::limits::COMMIT_STUCK;
 use crate::machine::Machine;
 use crate::metrics::{Metrics, Readings};
@@ -88,9 +88,9 @@ struct Seen {
 }
 
 impl Seen {
-    fn look_at(&mut self, bank: &Bank) {
+    fn look_at(&mut self, bank: &Bank, now: u64) {
         self.stopped = bank.fault().is_some();
-        self.clock_doubted = clock::is_doubted(bank, clock::now());
+        self.clock_doubted = clock::is_doubted(bank, now);
         self.events = bank.events();
         self.epoch = bank.epoch();
     }
@@ -126,6 +126,7 @@ pub(crate) struct Glance {
 /// See the module.
 #[derive(Debug)]
 pub(crate) struct Monitor {
+    pub(crate) clock: Clock,
     started: Instant,
     seen: Mutex<Seen>,
     queues: Mutex<Vec<Queue>>,
@@ -138,8 +139,9 @@ pub(crate) struct Monitor {
 }
 
 impl Monitor {
-    pub(crate) fn new() -> Self {
+    pub(crate) fn new(clock: Clock) -> Self {
         Self {
+            clock,
             started: Instant::now(),
             seen: Mutex::default(),
             queues: Mutex::default(),
@@ -208,7 +210,7 @@ impl Monitor {
     pub(crate) fn begin(&self, tally: Tally, bank: &Bank) {
         let mut seen = self.seen();
         (seen.tally, seen.commit_since, seen.store_failed) = (tally, None, false);
-        seen.look_at(bank);
+        seen.look_at(bank, self.clock.now());
     }
 
     /// The tally of everything that is decided.
@@ -220,7 +222,7 @@ impl Monitor {
     pub(crate) fn follow(&self, events: &[Event], bank: &Bank) {
         let mut seen = self.seen();
         seen.tally.follow(events, bank);
-        seen.look_at(bank);
+        seen.look_at(bank, self.clock.now());
         self.limits.follow(events);
         if !events.is_empty() {
             self.happened.notify_one();
@@ -345,7 +347,7 @@ mod tests {
 
     #[test]
     fn what_is_missing_is_named() {
-        let monitor = Monitor::new();
+        let monitor = Monitor::new(Clock::system());
         assert_eq!(monitor.glance().missing, ["caught_up"]);
         monitor.enter(Phase::Running);
         monitor.commit_begins();
@@ -362,7 +364,7 @@ mod tests {
 
     #[test]
     fn a_scrape_says_whether_the_clock_is_doubted() {
-        let monitor = Monitor::new();
+        let monitor = Monitor::new(Clock::system());
         let mut bank = Bank::new(network(), BANK, Profile::default()).unwrap();
         for (date, says) in [(Some(1), "clock_doubted 1\n"), (None, "clock_doubted 0\n")] {
             bank.date_by(date);

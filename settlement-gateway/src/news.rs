@@ -6,7 +6,7 @@
 //! phone has answered a turn that was sent after the news.
 
 use crate::bank::handle::{AskBankError, BankHandle};
-use crate::clock::now;
+use crate::clock::Clock;
 use crate::limits::{NEWS_PAUSE, NEWS_UNANSWERED_MAX};
 use crate::store::{JournalStore, StoreError};
 use hundi_journal::input::Input;
@@ -38,6 +38,7 @@ pub(crate) struct Teller {
     links: BTreeMap<LinkId, Telling>,
     /// Number of the last event when it was last asked who has nothing to hear.
     seen: u64,
+    clock: Clock,
 }
 
 /// What the peer of a link has been told.
@@ -80,8 +81,19 @@ impl Teller {
         journal: Arc<dyn JournalStore>,
         (network, number): (NetworkId, BankNumber),
         wake: Arc<Notify>,
+        clock: Clock,
     ) -> Self {
-        Self { daemon, bank, journal, network, number, wake, links: BTreeMap::new(), seen: 0 }
+        Self {
+            daemon,
+            bank,
+            journal,
+            network,
+            number,
+            wake,
+            links: BTreeMap::new(),
+            seen: 0,
+            clock,
+        }
     }
 
     /// Tells everybody who has time, whenever there may be something, until node or bank stops.
@@ -250,7 +262,7 @@ impl Teller {
 
     /// How far a key has been told that proves itself on a new link.
     async fn begin(&self, key: PublicKey, past: &Past) -> Result<Cursor, Pause> {
-        let last = past.last();
+        let (last, now) = (past.last(), self.clock.now());
         let (begun, is_new) = self
             .beside(move |journal| {
                 let held = match journal.cursor(&key) {
@@ -263,7 +275,7 @@ impl Teller {
                 {
                     return Ok::<_, StoreError>((cursor, false));
                 }
-                let since = now().saturating_sub(NEWS_SECONDS);
+                let since = now.saturating_sub(NEWS_SECONDS);
                 Ok((Cursor { told: last_before(journal, since, last)?, ..Cursor::default() }, true))
             })
             .await??;
@@ -283,10 +295,11 @@ impl Teller {
         past: &Past,
     ) -> Result<(News, Told), Pause> {
         let (network, past, after) = (self.network, past.clone(), past.last());
+        let now = self.clock.now();
         let (news, told, names) = self
             .beside(move |journal| {
                 let news = past.news(&network, &payee, &cursor);
-                let told = explain(journal, &network, &news)?;
+                let told = explain(journal, &network, &news, now)?;
                 let mut payers: BTreeMap<PublicKey, Vec<Paid>> = BTreeMap::new();
                 for paid in &told.unnamed {
                     payers.entry(paid.header.header.author.key).or_default().push(paid.clone());
@@ -315,7 +328,7 @@ impl Teller {
             done => done?,
         };
         self.beside(move |journal| {
-            let told = explain(journal, &network, &news)?;
+            let told = explain(journal, &network, &news, now)?;
             Ok::<_, StoreError>((news, told))
         })
         .await?
@@ -334,8 +347,9 @@ fn explain(
     journal: &dyn JournalStore,
     network: &NetworkId,
     news: &News,
+    now: u64,
 ) -> Result<Told, StoreError> {
-    news.tell(network, now(), |key| journal.record(key))
+    news.tell(network, now, |key| journal.record(key))
 }
 
 /// Number of the last event before a time (Unix seconds), of those up to `last`.

@@ -4,7 +4,6 @@
 
 pub(crate) mod records;
 
-use crate::clock::now;
 use crate::newer::{self, Newer};
 use crate::rebuild::accounts::{Joined, Moved};
 use crate::register::Register;
@@ -332,7 +331,7 @@ async fn wait(app: &Service, path: &Path, newer: Newer, stopped: &Notify) -> Opt
                 Ok(None) => {
                     tracing::error!("{newer}: the bank is stopped");
                     // Who asks for it at a gateway that ends is told by the next one.
-                    drop(app.bank.insist(Input::Restored { since: now() }).await);
+                    drop(app.bank.insist(Input::Restored { since: app.clock.now() }).await);
                 }
                 Err(error) => unwritten(app, path, &error),
             }

@@ -1,7 +1,6 @@
 //! Passkeys of people who log in (WebAuthn): at the counter for customers, and at the desk for the staff. Each has an address of
 //! its own, and a passkey is good at the one where it was made.
 
-use crate::clock::now;
 use crate::passwords;
 use crate::problem::{Body, Problem};
 use crate::register::passkeys::{self as known, Passkey as Held};
@@ -143,7 +142,7 @@ pub(crate) async fn log_in(
     let held = held.filter(|held| held.who.starts_with(kind) && number(&held.who) == number_said);
     let held = held.ok_or_else(refused)?;
     let who = held.who.clone();
-    passwords::begin(app, &who, now()).await?;
+    passwords::begin(app, &who, app.clock.now()).await?;
     let mut key: Credential = serde_json::from_str(&held.credential).map_err(broken)?;
     let seen = judge.finish_discoverable_authentication_v2(&credential, expected, &key);
     let seen = seen.map_err(|error| {
@@ -152,7 +151,7 @@ pub(crate) async fn log_in(
     })?;
     key.update_credential(&seen);
     let after = serde_json::to_string(&key).map_err(broken)?;
-    let used = app.registered(move |register| known::use_one(register, &held, after, now()));
+    let used = app.registered_at(move |register, now| known::use_one(register, &held, after, now));
     if !used.await? {
         return Err(refused());
     }
@@ -227,7 +226,7 @@ pub(crate) async fn add<D: Door>(
         who: owner.who,
         name,
         credential: serde_json::to_string(&made).map_err(broken)?,
-        added: now(),
+        added: app.clock.now(),
         used: 0,
     };
     if !app.registered(move |register| known::add(register, &new)).await? {
@@ -254,7 +253,7 @@ async fn keep(
     options: &impl Serialize,
     expected: &impl Serialize,
 ) -> Result<Json<PasskeyChallenge>, Problem> {
-    let (challenge, at) = (secret()?, now());
+    let (challenge, at) = (secret()?, app.clock.now());
     let options = serde_json::to_value(options).map_err(broken)?;
     let expected = serde_json::to_string(expected).map_err(broken)?;
     let hash = blake3::hash(challenge.as_bytes());
@@ -275,7 +274,7 @@ async fn answered<T: DeserializeOwned>(
     who: &str,
 ) -> Result<T, Problem> {
     let (hash, who) = (blake3::hash(challenge.as_bytes()), who.to_owned());
-    let expected = app.registered(move |register| known::answer(register, hash, &who, now()));
+    let expected = app.registered_at(move |register, now| known::answer(register, hash, &who, now));
     let expected = expected.await?.ok_or_else(|| {
         Problem::conflict("this took longer than five minutes, or came twice: try again")
             .because("no-challenge")

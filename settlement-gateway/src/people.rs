@@ -32,7 +32,7 @@ use hundi_node::engine::limits::CROWD_MAX;
 use hundi_node::near::{Door, SOCKETS_MAX};
 use hundi_node::serve::sockets_max;
 use std::sync::Arc;
-use std::time::{Instant, SystemTime, UNIX_EPOCH};
+use std::time::Instant;
 use tokio::sync::Semaphore;
 
 /// Bytes of what somebody may post: the longest is a new passkey, with the long names that some devices give them.
@@ -70,7 +70,7 @@ impl People {
         let (door, parcels) =
             (Door::new(app.daemon.clone(), crowd()), Semaphore::new(parcel::AT_ONCE));
         let passkeys = Passkeys::new(&origin, "people_url");
-        let callers = callers::Callers::new(&app.desk.rules.programs);
+        let callers = callers::Callers::new(&app.desk.rules.programs, &app.clock);
         Self { app, network, origin, page, door, parcels, passkeys, callers }
     }
 }
@@ -181,11 +181,6 @@ async fn protect(State(people): Here, request: Request, next: Next) -> Response 
     response
 }
 
-fn now_ms() -> u64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
-}
-
 async fn bank(State(people): Here) -> Json<Bank> {
     let number = people.app.number;
     let name = people.network.bank(number).map(|bank| bank.name.to_string());
@@ -193,7 +188,7 @@ async fn bank(State(people): Here) -> Json<Bank> {
         bank: number.0,
         name: name.unwrap_or_default(),
         genesis: HEXLOWER.encode(&people.network.encode()),
-        now_ms: now_ms(),
+        now_ms: people.app.clock.millis(),
     })
 }
 
@@ -211,7 +206,7 @@ mod tests {
 
     #[tokio::test]
     async fn nobody_waits_for_a_store_that_hangs() {
-        let monitor = Arc::new(Monitor::new());
+        let monitor = Arc::new(Monitor::new(crate::clock::Clock::system()));
         let layer = middleware::from_fn_with_state(Arc::clone(&monitor), store_answers);
         let routes: Router = Router::new().route("/", get(|| async {})).route_layer(layer);
         let ask = || routes.clone().oneshot(Request::new(Body::empty()));

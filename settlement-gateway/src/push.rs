@@ -1,7 +1,7 @@
 //! Delivering to closed wallets, by Web Push (RFC 8030). The bank has one cursor in the feed, and the gateway that moves it tells what
 //! lies between: nothing is told twice. What waits is in its memory alone, since the wallet shows all of it when it is opened.
 
-use crate::clock::now;
+use crate::clock::Clock;
 use crate::problem::Problem;
 use crate::register::Register;
 use crate::register::push::{CHANGED, ONLY, SENDER, Sender, WALLETS, Wallet};
@@ -149,7 +149,9 @@ impl Pusher {
             return Ok(false);
         }
         let mut notes = Vec::new();
-        for event in part.events.iter().filter(|it| it.at.saturating_add(NEWS_SECONDS) > now()) {
+        for event in
+            part.events.iter().filter(|it| it.at.saturating_add(NEWS_SECONDS) > app.clock.now())
+        {
             for account in event.accounts.iter().filter(|it| self.accounts.1.contains(*it)) {
                 match of_account(&app, event, account).await {
                     Err(problem) if problem.is_ours() => return Err(problem),
@@ -236,7 +238,7 @@ async fn post_one(
         .post(&wallet.at.endpoint)
         .header(
             "authorization",
-            vapid(signer, &wallet.at.endpoint, app.people_url.as_deref(), now()),
+            vapid(signer, &wallet.at.endpoint, app.people_url.as_deref(), Clock::system().now()),
         )
         .header("content-encoding", "aes128gcm")
         .header("ttl", NEWS_SECONDS)

@@ -6,7 +6,7 @@ pub mod accounts;
 use crate::app::{REGISTER, journal_dir, register_file};
 use crate::backup::{self, Backup, BackupError, Rest};
 use crate::bank::keeper::{LoadError, load};
-use crate::clock::now;
+use crate::clock::Clock;
 use crate::config::settings::Settings;
 use crate::keys::{self, KeysError};
 use crate::limits::UNIT_EVENTS_MAX;
@@ -245,16 +245,16 @@ pub fn from_records(
     if bank.fault().is_none() {
         for record in loaded.certificates {
             let input = Input::InstallCertificate { record };
-            let installed = bank.decide(now(), random()?, input, &loaded.keys);
+            let installed = bank.decide(Clock::system().now(), random()?, input, &loaded.keys);
             let mut installed = installed.map_err(RebuildError::Certificate)?;
             unit.events.append(&mut installed.events);
             unit.records.append(&mut installed.records);
         }
     }
     if is_copy {
-        unit.events.push(bank.stop_as_restored(now(), since));
+        unit.events.push(bank.stop_as_restored(Clock::system().now(), since));
     }
-    let rebuilt = bank.rebuild(now(), random()?, &items, &accounts, &loaded.keys);
+    let rebuilt = bank.rebuild(Clock::system().now(), random()?, &items, &accounts, &loaded.keys);
     let Rebuilt { mut outputs, missing } = rebuilt;
     unit.events.append(&mut outputs.events);
     unit.records.append(&mut outputs.records);
@@ -264,7 +264,7 @@ pub fn from_records(
         newer = newer.or(found);
     }
     if newer.is_some() {
-        unit.events.push(bank.stop_as_restored(now(), since));
+        unit.events.push(bank.stop_as_restored(Clock::system().now(), since));
     }
     target.journal.sound()?;
     if run == Run::Real {
@@ -325,7 +325,8 @@ fn set_limits(bank: &Bank, journal: &dyn JournalStore) -> Result<(), StoreError>
     for (key, author) in bank.authors().iter().filter(|(key, _)| !kept.contains(*key)) {
         // One that nobody renewed had been ended.
         let grants = author.grants.values().map(|it| &it.grant);
-        let mut halves = grants.filter(|it| it.is_half() && u64::from(it.expiry) >= now());
+        let mut halves =
+            grants.filter(|it| it.is_half() && u64::from(it.expiry) >= Clock::system().now());
         let half = halves.next_back().map(|it| it.limit);
         if let Some(Ok(limit)) = half.map(|half| half.add(half)) {
             journal.change_standing(key, |held| held.limit = limit)?;
@@ -343,7 +344,7 @@ pub fn restored(home: &Home, settings: &Settings) -> Result<(), RebuildError> {
     let target = Target::open(home, settings, keys::number(home)?)?;
     let mut bank = target.load()?;
     let (known, since) = (bank.events(), bank.decided_at());
-    let events = vec![bank.stop_as_restored(now(), since)];
+    let events = vec![bank.stop_as_restored(Clock::system().now(), since)];
     target.append(known, &Unit { events, ..Unit::default() }, None)
 }
 
@@ -387,7 +388,7 @@ pub fn from_backup(
         let target = Target::open(home, settings, of.1)?;
         let mut bank = target.load()?;
         let (known, since) = (bank.events(), bank.decided_at());
-        let events = vec![bank.stop_as_restored(now(), since)];
+        let events = vec![bank.stop_as_restored(Clock::system().now(), since)];
         target.append(known, &Unit { events, ..Unit::default() }, None)?;
         target.dir.as_deref().map_or(Ok(()), original::mark)?;
         Ok((books, since))

@@ -4,7 +4,6 @@
 //! journal each looks, and the first one issues it.
 
 use crate::bank::handle::{AskBankError, BankHandle};
-use crate::clock::now;
 use crate::limits::{RENEWALS_AT_ONCE, WAITING_AT_ONCE};
 use crate::register::{Register, guardians, if_migrated, switches, villages};
 use crate::service::Service;
@@ -216,7 +215,7 @@ impl Renewer {
         rows: Vec<(PublicKey, Standing)>,
         here: BTreeSet<PublicKey>,
     ) -> Result<Vec<PublicKey>, AskBankError> {
-        let now = u32::try_from(now()).unwrap_or(u32::MAX);
+        let now = u32::try_from(self.app.clock.now()).unwrap_or(u32::MAX);
         let looked = self.app.bank.ask(move |bank| {
             let (mut due, mut later) = (Vec::new(), Vec::new());
             for (author, standing) in rows {

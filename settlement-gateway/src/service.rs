@@ -12,6 +12,7 @@ pub(crate) mod calls;
 mod cases;
 mod cash;
 mod clearings;
+mod clock;
 pub(crate) mod command;
 mod corrections;
 pub(crate) mod crashes;
@@ -61,6 +62,7 @@ pub(crate) mod vouchers;
 mod webhooks;
 
 use crate::bank::handle::BankHandle;
+use crate::clock::Clock;
 use crate::monitor::Monitor;
 use crate::problem::Problem;
 use crate::register::Register;
@@ -94,6 +96,7 @@ pub(crate) static COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
         calls::commands(),
         cases::commands(),
         clearings::commands(),
+        clock::commands(),
         corrections::commands(),
         crashes::commands(),
         days::commands(),
@@ -134,6 +137,7 @@ pub(crate) static COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
 #[derive(Debug)]
 pub(crate) struct Service {
     pub(crate) bank: BankHandle,
+    pub(crate) clock: Clock,
     pub(crate) daemon: Daemon,
     pub(crate) journal: Arc<dyn JournalStore>,
     pub(crate) network: NetworkId,
@@ -173,6 +177,15 @@ impl Service {
     ) -> Result<T, Problem> {
         let register = Arc::clone(&self.register);
         Ok(blocking(move || ask(&*register)).await??)
+    }
+
+    /// Like [`Self::registered`], and passes the time at which the query runs.
+    pub(crate) async fn registered_at<T: Send + 'static>(
+        &self,
+        ask: impl FnOnce(&dyn Register, u64) -> Result<T, StoreError> + Send + 'static,
+    ) -> Result<T, Problem> {
+        let (register, clock) = (Arc::clone(&self.register), self.clock.clone());
+        Ok(blocking(move || ask(&*register, clock.now())).await??)
     }
 }
 

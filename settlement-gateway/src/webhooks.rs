@@ -3,7 +3,6 @@
 
 pub(crate) mod post;
 
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::holders;
 use crate::register::programs::{HeldWebhook, WEBHOOKS};
@@ -76,7 +75,7 @@ impl Known {
         for held in all {
             let id = held.hook.id.clone();
             if self.idle.get(&id) != Some(&held.replays)
-                && is_due(&held, now())
+                && is_due(&held, app.clock.now())
                 && self.busy.len() < AT_ONCE
                 && self.busy.insert(id.clone())
             {
@@ -140,8 +139,10 @@ async fn deliver(app: &Service, mut held: HeldWebhook) -> Result<bool, Problem> 
         if part.events.is_empty() && !part.more || !is_theirs(app, &held, account).await? {
             return Ok(true);
         }
-        let leased =
-            HeldWebhook { lease: Some((now() + LEASE_SECONDS, secret()?)), ..held.clone() };
+        let leased = HeldWebhook {
+            lease: Some((app.clock.now() + LEASE_SECONDS, secret()?)),
+            ..held.clone()
+        };
         if !swap(app, held, &leased).await? {
             return Ok(false);
         }
@@ -157,7 +158,7 @@ async fn deliver(app: &Service, mut held: HeldWebhook) -> Result<bool, Problem> 
             (held.hook.after, held.hook.failing) = (after, None);
         }
         if let Some(refused) = posted.refused {
-            let failing = failed(held.hook.failing.as_ref(), refused, now());
+            let failing = failed(held.hook.failing.as_ref(), refused, app.clock.now());
             if failing.next_try.is_none() {
                 tracing::warn!(webhook = held.hook.id, failing.problem, "a webhook is parked");
             }

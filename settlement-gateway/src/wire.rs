@@ -9,6 +9,7 @@ pub mod calls;
 pub mod cases;
 pub mod cash;
 pub mod clearings;
+pub mod clock;
 pub mod crashes;
 pub mod days;
 pub mod deeds;

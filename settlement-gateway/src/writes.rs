@@ -5,7 +5,6 @@
 //! than a write may need none is begun. The register takes a small write now and then instead, as does a database with the
 //! journal: nobody sees its disk from here.
 
-use crate::clock::now;
 use crate::limits::{FREE_BYTES_MIN, OPERATIONS_FREE_BYTES_MIN};
 use crate::register::{attempts, if_migrated};
 use crate::service::Service;
@@ -108,8 +107,9 @@ pub(crate) async fn run(app: Arc<Service>) {
     let mut known = BTreeMap::new();
     loop {
         let (journal, register) = (Arc::clone(&app.journal), Arc::clone(&app.register));
+        let now = app.clock.now();
         let try_out = move || {
-            let register = if_migrated(attempts::try_out(&*register, now()));
+            let register = if_migrated(attempts::try_out(&*register, now));
             let tried = [(JOURNAL, journal.try_out()), (REGISTER, register)];
             tried.into_iter().filter_map(|(store, tried)| Some((store, tried.err()?.to_string())))
         };
@@ -146,7 +146,7 @@ mod tests {
         let [dir, disk] = [(); 2].map(|()| tempfile::tempdir().unwrap());
         let journal = Embedded::open(dir.path(), network().id()).unwrap();
         let journal: Arc<dyn JournalStore> = Arc::new(journal);
-        let monitor = Arc::new(Monitor::new());
+        let monitor = Arc::new(Monitor::new(crate::clock::Clock::system()));
         monitor.enter(Phase::Running);
         // No disk has so much room. Of a folder that is gone the system says nothing, and then it is tried.
         let place = Place { store: JOURNAL, path: disk.path().to_owned(), needs: u64::MAX };

@@ -7,7 +7,6 @@ pub(super) mod files;
 pub(super) mod logins;
 
 use super::{App, Service};
-use crate::clock::now;
 use crate::passkeys::{Door, Passkeys};
 use crate::problem::Problem;
 use crate::service::asker::Asker;
@@ -52,7 +51,8 @@ pub(crate) async fn asker(
     route: Route<'_>,
 ) -> Result<(Asker, Option<Key>), Problem> {
     if let Some(token) = token.filter(|it| it.starts_with(keys::PREFIX)).map(str::to_owned) {
-        let found = app.registered(move |register| keys::used(register, &token, now())).await?;
+        let found =
+            app.registered_at(move |register, now| keys::used(register, &token, now)).await?;
         let (held, _) = found.filter(|(it, _)| it.who.is_empty()).ok_or_else(keys::unknown)?;
         return keys::check(&held.key, keys::bank_needs(route))
             .map(|()| (Asker::Machine, Some(held.key)));

@@ -2,7 +2,6 @@
 //! an answer never waits for the bank. The same on the API and on the address for monitoring.
 
 use super::App;
-use crate::clock::now;
 use crate::monitor::{Glance, Monitor};
 use crate::problem::Problem;
 use crate::service::books;
@@ -54,7 +53,7 @@ fn readiness(monitor: &Monitor) -> Result<Json<Ready>, Problem> {
 
 fn scrape(monitor: &Monitor) -> Result<Scrape, Problem> {
     let broken = |error| Problem::new(StatusCode::INTERNAL_SERVER_ERROR, error);
-    monitor.render(now()).map(Scrape).map_err(broken)
+    monitor.render(monitor.clock.now()).map(Scrape).map_err(broken)
 }
 
 /// Metrics, as monitors read them.

@@ -18,7 +18,7 @@ use crate::bank::pipeline::{Pipeline, Preparing};
 use crate::bank::signer::{Signing, SigningThread};
 use crate::bank::worker::BrokenDown;
 use crate::bank::writer::{Batch, Ended, Writer, append};
-use crate::clock::{Clock, now};
+use crate::clock::{Clock, JumpDetector};
 use crate::limits::{
     AHEAD_EVENTS, AHEAD_ITEMS_MIN, CHECKPOINT_PAUSE, CHECKPOINT_QUESTIONS, CHECKPOINT_SECONDS_MAX,
     CHECKPOINTS_AT_ONCE, CHECKPOINTS_BESIDE_MIN, EVENTS_PER_CHECKPOINT, GROUP_ITEMS_MAX,
@@ -101,7 +101,7 @@ pub fn start(
     journal: Arc<dyn JournalStore>,
     publish: mpsc::Sender<Vec<Vec<u8>>>,
 ) -> (BankHandle, JoinHandle<Result<(), BankTaskError>>) {
-    start_watched(loaded, Arc::new(keys), journal, publish, Arc::new(Monitor::new()))
+    start_watched(loaded, Arc::new(keys), journal, publish, Arc::new(Monitor::new(Clock::system())))
 }
 
 /// As [`start`]; what the thread does is told to `monitor`.
@@ -115,6 +115,7 @@ pub(crate) fn start_watched(
     monitor.begin(tally, &bank);
     let (requests, inbox) = mpsc::channel(REQUESTS_MAX);
     let handle = BankHandle { requests, network: bank.network().id() };
+    let clock = monitor.clock.clone();
     let owner = Owner {
         bank,
         keys,
@@ -122,7 +123,8 @@ pub(crate) fn start_watched(
         publish,
         inbox,
         monitor,
-        clock: Clock::new(),
+        jumps: JumpDetector::new(clock.instant()),
+        clock,
         begun: false,
         batch: Batch::default(),
         signing: None,
@@ -141,6 +143,7 @@ struct Owner {
     inbox: mpsc::Receiver<Request>,
     monitor: Arc<Monitor>,
     clock: Clock,
+    jumps: JumpDetector,
     /// Whether a unit of work has begun.
     begun: bool,
     batch: Batch,
@@ -313,14 +316,14 @@ impl Owner {
 
     /// The machine's clock. The bank dates what it does by another one where that may be wrong.
     fn read_clock(&mut self) -> u64 {
-        let now = now();
-        self.bank.date_by(self.clock.date(now, self.bank.decided_at()));
+        let now = self.clock.now();
+        self.bank.date_by(self.jumps.date(self.clock.instant(), now, self.bank.decided_at()));
         now
     }
 
     /// For how many seconds somebody has waited for a checkpoint beyond what may be.
     fn overdue(&self) -> Option<u64> {
-        crate::clock::beyond(self.due()?, now(), CHECKPOINT_SECONDS_MAX)
+        crate::clock::beyond(self.due()?, self.clock.now(), CHECKPOINT_SECONDS_MAX)
     }
 
     /// Has checkpoints signed that are due: the more, the more is decided, or they fall behind.
@@ -527,7 +530,7 @@ pub(crate) fn draw_id() -> String {
     let mut bytes = [0; 16];
     // Without randomness the bank decides nothing, and says so; here the clock will do.
     if getrandom::fill(&mut bytes).is_err() {
-        bytes[8..].copy_from_slice(&now().to_be_bytes());
+        bytes[8..].copy_from_slice(&Clock::system().now().to_be_bytes());
     }
     HEXLOWER.encode(&bytes)
 }

@@ -227,7 +227,13 @@ mod tests {
             ended.lock().unwrap().recv().unwrap()
         };
         let (publish, published) = mpsc::channel(4);
-        let writer = Writer::start(|_| (), append, Arc::new(Monitor::new()), publish).unwrap();
+        let writer = Writer::start(
+            |_| (),
+            append,
+            Arc::new(Monitor::new(crate::clock::Clock::system())),
+            publish,
+        )
+        .unwrap();
         Disk { begun, end, writer, published }
     }
 

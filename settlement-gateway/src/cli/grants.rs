@@ -15,7 +15,7 @@ use hundi_node::command_line::{Failure, Report};
 use hundi_node::money::{decimals, parse_amount, parse_currency, show};
 use hundi_node::pasted;
 use std::num::NonZeroU8;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum GrantCommand {
@@ -109,11 +109,11 @@ fn seconds(duration: Duration) -> Result<u32, Failure> {
 }
 
 pub(super) fn show_author(client: &Client, author: AuthorId) -> Result<Report, Failure> {
-    render(&client.get(&format!("/v1/grants/{author}"))?)
+    render(client, &client.get(&format!("/v1/grants/{author}"))?)
 }
 
 /// A device with its limit and its grants.
-pub(super) fn render(device: &Device) -> Result<Report, Failure> {
+pub(super) fn render(client: &Client, device: &Device) -> Result<Report, Failure> {
     let currency = parse_currency(&device.currency).map_err(Failure::lacks)?;
     let mut shown = format!(
         "author  {}\naccount {}\nfrozen  {}\nproven  {}\n",
@@ -128,7 +128,7 @@ pub(super) fn render(device: &Device) -> Result<Report, Failure> {
             show_moment(until)
         );
     }
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
+    let now = super::clock::now(client)?;
     // The first only enrols it.
     let grants = || device.grants.iter().filter(|grant| grant.serial > 0);
     let open = || grants().filter(|grant| !grant.closed && !grant.ended && now <= grant.expiry);

@@ -20,7 +20,6 @@ use hundi_node::paper::{escape, fill, in_all_languages};
 use hundi_node::qr;
 use std::fs::File;
 use std::path::PathBuf;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 const PAPER: &str = include_str!("paper.html");
 
@@ -130,7 +129,7 @@ pub(super) fn list(client: &Client, withdraw: Option<&str>) -> Result<Report, Fa
             .post("/v1/invitations/withdraw", &WithdrawInvitation { name: name.to_owned() })?,
         None => client.get("/v1/invitations")?,
     };
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
+    let now = super::clock::now(client)?;
     let mut shown = String::new();
     for row in &answer.invitations {
         let currency = parse_currency(&row.currency).map_err(Failure::lacks)?;

@@ -59,7 +59,7 @@ pub(super) fn execute(client: &Client, args: &LimitArgs) -> Result<Report, Failu
         sealing_key: sealing.map(|sealing| sealing.to_string()),
         show_name: args.show_name,
     };
-    grants::render(&args.why.says(client).post("/v1/limits", &body)?)
+    grants::render(client, &args.why.says(client).post("/v1/limits", &body)?)
 }
 
 /// A limit in minor units; none follows the score.

@@ -5,6 +5,7 @@ use super::run::{build_failure, run_failure, typed_as};
 use anyhow::{Context, anyhow};
 use clap::Args;
 use hundi_gateway::app;
+use hundi_gateway::clock::Clock;
 use hundi_gateway::config::settings::Settings;
 use hundi_gateway::earlier::Earlier;
 use hundi_gateway::keys::{self, Membership};
@@ -65,8 +66,7 @@ fn parse_loopback(text: &str) -> Result<SocketAddr, &'static str> {
 }
 
 pub(super) fn run(args: &SandboxArgs) -> Result<Report, Failure> {
-    let runtime =
-        tokio::runtime::Builder::new_multi_thread().enable_all().build().map_err(Failure::lacks)?;
+    let runtime = hundi_node::runtime::start().map_err(Failure::lacks)?;
     let dir =
         tempfile::tempdir().context("cannot make a temporary directory").map_err(Failure::lacks)?;
     let served = runtime.block_on(serve(args, dir.path().join("bank")));
@@ -110,7 +110,8 @@ async fn serve(args: &SandboxArgs, dir: PathBuf) -> Result<(), Failure> {
     if let Some(people) = no_page {
         people.page = without_wallet(&dir).map_err(Failure::lacks)?;
     }
-    let application = app::build(config).await.map_err(build_failure)?;
+    let application =
+        app::build_with_clock(config, Clock::movable()).await.map_err(build_failure)?;
     let bank = Door {
         url: format!("http://{}", application.address()),
         token: application.token().to_owned(),
@@ -257,7 +258,8 @@ fn steps(
         wallets,
     ];
     let last = format!(
-        "Give commands in another terminal:\n   export HUNDI_GATEWAY_DIR={}\n   hundi-gateway account list",
+        "Give commands in another terminal:\n   export HUNDI_GATEWAY_DIR={}\n   hundi-gateway account list\n   \
+         hundi-gateway advance-clock 30d    # let a month pass",
         dir.display()
     );
     let all = first.into_iter().chain(earlier.iter().map(client)).chain([last]);

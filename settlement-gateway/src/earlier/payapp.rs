@@ -3,7 +3,6 @@
 
 use super::fastapi::{self, Fields, Is, Refused, sentence};
 use super::json::{self, bytes, canonical, id, major, time, uuid};
-use crate::clock::now;
 use crate::problem::{Asked, Problem, asked};
 use crate::register::apps::Token;
 use crate::register::holders::Holder;
@@ -137,7 +136,7 @@ async fn login(State(app): App, body: Fields) -> Answer {
 
 /// The token has the form of a JWT, and a secret where that has its signature: the bank looks it up, and can end it.
 async fn welcome(app: &Service, holder: Holder) -> Answer {
-    let ends = now() + LIFE;
+    let ends = app.clock.now() + LIFE;
     let claims = json!({ "sub": uuid(&holder.id), "exp": ends }).to_string();
     let secret = blake3::hash(secret()?.as_bytes());
     let token = format!(
@@ -172,7 +171,7 @@ async fn device_key(State(app): App, User(me): User, body: Fields) -> Answer {
 async fn offline_limit(State(app): App, User(me): User) -> Answer {
     let (limit, risk) = apps::limit(&app, &me).await?;
     Ok(Json(
-        json!({ "limit": major(limit, apps::currency(&me)?), "expiry": time(now() + LIFE), "risk_score": risk.score }),
+        json!({ "limit": major(limit, apps::currency(&me)?), "expiry": time(app.clock.now() + LIFE), "risk_score": risk.score }),
     ))
 }
 
@@ -332,7 +331,7 @@ async fn sync_blobs(State(app): App, User(me): User, body: Fields) -> Answer {
     }
     let limit = major(apps::limit(&app, &me).await?.0, apps::currency(&me)?);
     Ok(Json(
-        json!({ "results": results, "new_offline_limit": limit, "limit_expiry": time(now() + LIFE) }),
+        json!({ "results": results, "new_offline_limit": limit, "limit_expiry": time(app.clock.now() + LIFE) }),
     ))
 }
 

@@ -5,6 +5,7 @@ use super::certificates::{
 };
 use super::hsm::{self, Hsm};
 use super::{BANK_FILE, HSM_FILE, HsmFile, KeysError, ROOT_FILE, SEALING, fresh, has_root, root};
+use crate::clock::Clock;
 use hundi_ledger::codec::{List, Text, TextError};
 use hundi_ledger::id::{BankNumber, PublicKey};
 use hundi_ledger::limits::NAME_BYTES_MAX;
@@ -13,7 +14,6 @@ use hundi_ledger::record::network::{Bank, Definition, Network};
 use hundi_ledger::sign::SecretKey;
 use hundi_node::home::{Home, HomeError, read_genesis};
 use std::path::{Path, PathBuf};
-use std::time::{SystemTime, UNIX_EPOCH};
 use thiserror::Error;
 
 /// Seconds between two epochs of a network that this program defines.
@@ -203,7 +203,7 @@ fn define(name: String, mut banks: Vec<PeerBank>) -> Result<Network, InitError> 
         .into_iter()
         .map(|PeerBank { number, root, name }| Ok(Bank { number, root, name: text(name)? }));
     let banks: Vec<Bank> = banks.collect::<Result<_, InitError>>()?;
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
+    let now = Clock::system().now();
     let definition = Definition {
         version: VERSION,
         name: text(name)?,

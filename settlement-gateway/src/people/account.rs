@@ -1,7 +1,7 @@
 //! What a customer may ask with a phone: how the account stands, what comes back from an earlier phone and when; and
 //! that one is lost. A new phone knows nothing else of the time before it.
 
-use super::{Here, People, now_ms};
+use super::{Here, People};
 use crate::problem::{Body, Problem, query};
 use crate::register::{Register, details, invitation, villages};
 use crate::service::books::held;
@@ -46,7 +46,7 @@ pub(super) async fn asks(
     if asking.verify(&signature).is_err() {
         return Err(unknown("this was signed by another device, or for another address"));
     }
-    if !asking.is_fresh(now_ms() / 1000) {
+    if !asking.is_fresh(people.app.clock.now()) {
         return Err(unknown("this was asked some time ago: ask again"));
     }
     let held = people.app.bank.ask(move |bank| {

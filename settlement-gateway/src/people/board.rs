@@ -2,7 +2,6 @@
 
 use super::Here;
 use super::account::brings;
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::board::{self, GROUPS_MAX, OfBank};
 use crate::service::Service;
@@ -20,12 +19,12 @@ pub(super) async fn visit(State(people): Here, request: Request) -> Result<Vec<u
     let account = brings(&people, request.headers(), "groups").await?;
     let body = Bytes::from_request(request, &()).await?;
     let question = Question::decode(&body).map_err(Problem::input)?;
-    let answer = people.app.registered(move |register| {
+    let answer = people.app.registered_at(move |register, now| {
         let mut board = OfBank { register, account };
         if question.parcel.is_some() && !board.has_room(&question.has)? {
             return Ok(None);
         }
-        board.answer(&question, now()).map(Some)
+        board.answer(&question, now).map(Some)
     });
     let full = || {
         let detail = format!(
@@ -39,7 +38,7 @@ pub(super) async fn visit(State(people): Here, request: Request) -> Result<Vec<u
 /// Forgets old parcels, until the gateway stops.
 pub(crate) async fn clear_board(app: Arc<Service>) {
     loop {
-        if let Err(problem) = app.registered(|register| board::clear(register, now())).await {
+        if let Err(problem) = app.registered_at(|register, now| board::clear(register, now)).await {
             tracing::debug!(?problem, "old parcels of groups stay for now");
         }
         tokio::time::sleep(CLEAR_EVERY).await;

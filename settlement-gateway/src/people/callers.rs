@@ -1,6 +1,7 @@
 //! What one caller may ask at the counter, and from which other sites' pages.
 
 use super::Here;
+use crate::clock::Clock;
 use crate::config::Programs;
 use crate::problem::Problem;
 use crate::service::keys::Route;
@@ -8,7 +9,6 @@ use axum::extract::{Request, State};
 use axum::http::{HeaderName, HeaderValue, Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use governor::clock::{Clock, DefaultClock};
 use governor::middleware::StateInformationMiddleware;
 use governor::state::keyed::DefaultKeyedStateStore;
 use governor::{Quota, RateLimiter};
@@ -19,7 +19,7 @@ const PAYMENTS: [&str; 3] =
     ["/v1/payments", "/v1/payments/{id}/refunds", "/v1/requests/{id}/accept"];
 
 type Limiter =
-    RateLimiter<String, DefaultKeyedStateStore<String>, DefaultClock, StateInformationMiddleware>;
+    RateLimiter<String, DefaultKeyedStateStore<String>, Clock, StateInformationMiddleware>;
 
 /// How much each has asked, at this gateway.
 #[derive(Debug)]
@@ -58,8 +58,8 @@ impl Left {
 }
 
 impl Callers {
-    pub(super) fn new(rules: &Programs) -> Self {
-        let limit = |quota| (RateLimiter::keyed(quota).with_middleware(), quota);
+    pub(super) fn new(rules: &Programs, clock: &Clock) -> Self {
+        let limit = |quota| (Limiter::new(quota, Default::default(), clock.clone()), quota);
         let others = [
             Quota::per_minute(rules.requests_per_minute),
             Quota::per_hour(rules.requests_per_hour),
@@ -92,7 +92,7 @@ impl Callers {
                     let detail = format!(
                         "these are too many {what}: wait a little, and send the same again"
                     );
-                    let wait = early.wait_time_from(DefaultClock::default().now());
+                    let wait = early.wait_time_from(limiter.clock().instant());
                     return (Some(Left::of(*quota, 0)), Err(Problem::too_many(detail, wait)));
                 }
             }

@@ -1,7 +1,7 @@
 //! Joining: the first device that comes with an invitation belongs to its account, and may receive at once. Name, money
 //! and limit follow when somebody at the bank has compared the digits that it shows ([`crate::api`]).
 
-use super::{Here, now_ms};
+use super::Here;
 use crate::problem::{Body, Problem};
 use crate::register::{Device, Guest, InvitationId};
 use crate::service::{grants, parse};
@@ -39,7 +39,7 @@ pub(super) async fn join(
         return Err(Problem::input(detail));
     }
     let id = InvitationId::of(&invitation);
-    let (digits, joined) = (newcomer.digits(), now_ms() / 1000);
+    let (digits, joined) = (newcomer.digits(), app.clock.now());
     let guest = Guest { author: author.key, sealing, digits, joined };
     let held = app.registered(move |register| register.claim(&id, &guest)).await?;
     let held = held.ok_or_else(unknown)?;

@@ -6,7 +6,6 @@ use super::history::books_at;
 use super::journal::{Which, files};
 use super::statements::Days;
 use super::{Service, audit, blocking, judge, tills};
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::{deeds, notes, staff};
 use crate::wire::books::Books;
@@ -75,7 +74,7 @@ async fn summary(app: &Service, days: Days, by: &str) -> Result<Table, Problem> 
             "Made",
             format!(
                 "{} by {}",
-                zone.moment(now()),
+                zone.moment(app.clock.now()),
                 if by.is_empty() { "the gateway's machine" } else { by }
             ),
         ),

@@ -3,7 +3,6 @@
 use super::Service;
 use super::command::{Call, Command, Nothing, change, file, find};
 use super::history::{At, books_at};
-use crate::clock::now;
 use crate::newer::{self, Newer};
 use crate::problem::{Body, Problem, Said};
 use crate::recovered::known_until;
@@ -142,7 +141,7 @@ pub(super) async fn resume(
     }
     // Books that nothing speaks against are the newest.
     if newer.is_some() {
-        let (went_on, events) = (now(), app.bank.ask(|bank| bank.events()).await?);
+        let (went_on, events) = (app.clock.now(), app.bank.ask(|bank| bank.events()).await?);
         let since = known(&app).await?.unwrap_or(went_on);
         // It covers no event: if the bank does not go on now, it does no harm.
         let recovery = Recovery { first: events + 1, last: events, since, went_on };

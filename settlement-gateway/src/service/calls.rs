@@ -4,7 +4,6 @@ use super::command::{Call, Command, change, find, read};
 use super::customer::Me;
 use super::days::parse_day;
 use super::{Service, accounts, details, parse, reference};
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::{self, calls};
 use crate::store::StoreError;
@@ -75,7 +74,7 @@ async fn keep(
         return Ok(());
     };
     let refusal = Refusal {
-        at: now(),
+        at: app.clock.now(),
         code: why.code.unwrap_or_else(|| "other".to_owned()),
         detail: why.detail.chars().take(DETAIL_CHARS_MAX).collect(),
         amount_minor: body["amount_minor"].as_u64(),
@@ -152,7 +151,7 @@ fn noted(call: &Call, text: &str) -> Result<Noted, Problem> {
     if text.is_empty() {
         return Err(Problem::input("write what was said, in a few words"));
     }
-    Ok(Noted { at: now(), by: call.by.login().to_owned(), text })
+    Ok(Noted { at: call.app.clock.now(), by: call.by.login().to_owned(), text })
 }
 
 async fn note(call: Call, body: NoteCall) -> Result<Kept, Problem> {

@@ -4,7 +4,6 @@ use super::command::{Call, Command, change, find, read};
 use super::entries::party_name;
 use super::{Service, parse, parse_author};
 use crate::bank::handle::AskBankError;
-use crate::clock::now;
 use crate::limits::CLOCK_APART_SECONDS_MAX;
 use crate::problem::Problem;
 use crate::register::Register;
@@ -93,7 +92,7 @@ async fn close(Call { app, at: id, .. }: Call, body: CloseCase) -> Result<CaseIn
     if let Err(AskBankError::Refused(HandleError::CloseCase(CloseCaseError::TooEarly(until)))) =
         closed
     {
-        let clock = now();
+        let clock = app.clock.now();
         let bank_time = app.bank.ask(move |bank| bank.bank_time(clock)).await?;
         return Err(Problem::conflict(too_early(until, bank_time, clock)));
     }

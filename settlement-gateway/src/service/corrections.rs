@@ -3,7 +3,6 @@
 use super::accounts::{self, find, show_account};
 use super::command::{Call, Command, act, change};
 use super::{limits, parse_author};
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::notes;
 use crate::store::AccountRow;
@@ -70,7 +69,7 @@ async fn close(Call { app, at: account, .. }: Call) -> Result<Account, Problem> 
     if limits.iter().any(|(_, standing)| !standing.in_force().is_zero()) {
         return Err(Problem::conflict("its devices have limits: set them to 0 first"));
     }
-    app.registered(move |register| notes::close(register, &customer, now())).await?;
+    app.registered_at(move |register, now| notes::close(register, &customer, now)).await?;
     app.desk.logins_changed();
     show_account(&app, customer, row).await
 }

@@ -2,7 +2,6 @@
 
 use super::Service;
 use super::command::{Call, Command, read};
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::drawers::Drawer;
 use crate::register::{calls, if_migrated};
@@ -63,13 +62,14 @@ fn add(all: &mut Crashes, more: &Crashes) {
 }
 
 /// The id of the day that was so many days ago.
-fn day(ago: u64) -> [u8; 8] {
-    (now() / 86_400).saturating_sub(ago).to_be_bytes()
+fn day(now: u64, ago: u64) -> [u8; 8] {
+    (now / 86_400).saturating_sub(ago).to_be_bytes()
 }
 
 async fn show(Call { app, .. }: Call) -> Result<Crashes, Problem> {
     let mut all = app.desk.crashes.held().clone();
-    let days = app.registered(|register| DAYS.after(register, &day(DAYS_KEPT))).await?;
+    let days =
+        app.registered_at(|register, now| DAYS.after(register, &day(now, DAYS_KEPT))).await?;
     days.iter().for_each(|(_, of_day)| add(&mut all, of_day));
     Ok(all)
 }
@@ -79,8 +79,8 @@ pub(crate) async fn run(app: Arc<Service>) {
     loop {
         tokio::time::sleep(WRITE_EVERY).await;
         let new = mem::take(&mut *app.desk.crashes.held());
-        let written = app.registered(move |register| {
-            calls::clear(register, now())?;
+        let written = app.registered_at(move |register, now| {
+            calls::clear(register, now)?;
             if new.pages.is_empty() {
                 return Ok(());
             }
@@ -89,8 +89,8 @@ pub(crate) async fn run(app: Arc<Service>) {
                 add(&mut all, &new);
                 all
             };
-            if_migrated(DAYS.update(register, (&day(0), None), with_new))?;
-            if_migrated(register.change(&[DAYS.forgetting_before(&day(DAYS_KEPT))])).map(drop)
+            if_migrated(DAYS.update(register, (&day(now, 0), None), with_new))?;
+            if_migrated(register.change(&[DAYS.forgetting_before(&day(now, DAYS_KEPT))])).map(drop)
         });
         if let Err(problem) = written.await {
             tracing::debug!(?problem, "reports of pages are not written down");

@@ -19,7 +19,6 @@ mod shares;
 
 use super::command::{self, Caller};
 use super::{Service, feed, keys, parse, webhooks};
-use crate::clock::now;
 use crate::passkeys::Owner;
 use crate::problem::Problem;
 use crate::register::holders::{self, Holder, State as Standing};
@@ -175,7 +174,7 @@ impl Customer {
     }
 
     /// What the customer is told of that.
-    pub(crate) fn told(&self) -> Told {
+    pub(crate) fn told(&self, now: u64) -> Told {
         Told {
             name: self.name(),
             phone: self
@@ -185,7 +184,7 @@ impl Customer {
                 .filter(|it| !it.is_empty()),
             tier: self.tier(),
             payment_max: self.payment_max(),
-            pays_from: self.bounds.pays_from.filter(|from| *from > now()),
+            pays_from: self.bounds.pays_from.filter(|from| *from > now),
         }
     }
 
@@ -216,16 +215,17 @@ pub(crate) async fn logged_in(app: &Service, token: Option<&str>) -> Result<Me, 
     let changes = app.desk.changes_of_logins();
     if let Some((known, customer)) = app.counter.logins.get(&token)
         && known == changes
-        && customer.program.as_ref().is_none_or(|(_, ends)| now() < *ends)
+        && customer.program.as_ref().is_none_or(|(_, ends)| app.clock.now() < *ends)
     {
         return Ok(customer);
     }
-    let found = app.registered(move |register| {
+    let found = app.registered_at(move |register, now| {
         let hash = Hash::from_bytes(token);
         let found = match of_key {
-            Some(token) => keys::used(register, &token, now())?
-                .map(|(it, ends)| (it.who, Some((it.key, ends)))),
-            None => known::logged_in(register, hash, now())?.map(|(who, _)| (who, None)),
+            Some(token) => {
+                keys::used(register, &token, now)?.map(|(it, ends)| (it.who, Some((it.key, ends))))
+            }
+            None => known::logged_in(register, hash, now)?.map(|(who, _)| (who, None)),
         };
         let Some((key, program)) = found else { return Ok(None) };
         if let Some(account) = id_of(&key, "account:")
@@ -235,7 +235,7 @@ pub(crate) async fn logged_in(app: &Service, token: Option<&str>) -> Result<Me, 
             // Since this login the customer got another one, and what the bank says of it.
             return Ok(None);
         }
-        Ok(read(register, key)?
+        Ok(read(register, key, now)?
             .map(|it| Arc::new(Customer { login: token, is_owner, program, ..it })))
     });
     let customer = found.await?.ok_or_else(refused)?;
@@ -244,14 +244,14 @@ pub(crate) async fn logged_in(app: &Service, token: Option<&str>) -> Result<Me, 
 }
 
 /// A customer, by what the register knows the logins by; without any login.
-fn read(register: &dyn Register, key: String) -> Result<Option<Customer>, StoreError> {
+fn read(register: &dyn Register, key: String, now: u64) -> Result<Option<Customer>, StoreError> {
     let (holder, customers, bounds) = if let Some(id) = id_of(&key, "holder:") {
         let holder = holders::one(register, &id.0)?;
         let Some(holder) = holder.filter(|it| it.state == Standing::Active) else {
             return Ok(None);
         };
         let customers = holders::held(register, &holder.id)?;
-        let bounds = Bounds::of(register, &holder.id)?;
+        let bounds = Bounds::of(register, &holder.id, now)?;
         (Some(holder), customers, bounds)
     } else if let Some(customer) = id_of(&key, "account:") {
         (None, vec![customer], Bounds::default())

@@ -4,7 +4,6 @@ use super::Service;
 use super::command::{Call, Command, act, find, read as one};
 use super::day_totals::{DayTotals, Totals};
 use super::owners::Owners;
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::recovered::Recovered;
 use crate::register::Register;
@@ -154,9 +153,10 @@ async fn refused(
     from: Date,
 ) -> Result<BTreeMap<Date, Reasons>, Problem> {
     let known = || app.desk.days.1.lock().unwrap_or_else(PoisonError::into_inner);
-    let (today, key) = (zone.day(now()), |day| (day, zone.begins(day)));
+    let (today, key) = (zone.day(app.clock.now()), |day| (day, zone.begins(day)));
     let mut days =
-        zone::days(from.max(zone.day(now().saturating_sub(calls::KEPT_SECONDS))), today).peekable();
+        zone::days(from.max(zone.day(app.clock.now().saturating_sub(calls::KEPT_SECONDS))), today)
+            .peekable();
     let mut all = BTreeMap::new();
     while let Some((day, counted)) =
         days.peek().and_then(|day| Some((*day, known().get(&key(*day))?.clone())))
@@ -169,7 +169,7 @@ async fn refused(
         *all.entry(zone.day(refusal.at)).or_default().entry(refusal.code).or_default() += 1;
     }
     // One that succeeds within a minute is taken back.
-    let over = days.filter(|day| *day < zone.day(now().saturating_sub(3_600)));
+    let over = days.filter(|day| *day < zone.day(app.clock.now().saturating_sub(3_600)));
     known().extend(over.map(|day| (key(day), all.get(&day).cloned().unwrap_or_default())));
     Ok(all)
 }
@@ -222,7 +222,7 @@ async fn list(Call { app, .. }: Call, period: Period) -> Result<Days, Problem> {
 
 async fn show_all(app: &Arc<Service>, Period { from, to }: Period) -> Result<Days, Problem> {
     let (zone, _) = calendar(app).await?;
-    let today = zone.day(now());
+    let today = zone.day(app.clock.now());
     let to = to.as_deref().map(parse_day).transpose()?.unwrap_or(today);
     let earliest = to.saturating_sub((DAYS_MAX - 1).days());
     let from = from.as_deref().map(parse_day).transpose()?.unwrap_or(earliest);
@@ -264,7 +264,7 @@ async fn close(Call { app, by, at: date, .. }: Call) -> Result<Days, Problem> {
         let detail = format!("{to} is not over yet at the bank: close it tomorrow");
         return Err(Problem::conflict(detail));
     }
-    let (at, mut totals) = (now(), Open::default());
+    let (at, mut totals) = (app.clock.now(), Open::default());
     if from <= to {
         totals = follow(&app, &zone, from).await?;
     }

@@ -10,7 +10,6 @@ use super::days::parse_day;
 use super::invitations::usual_currency;
 use super::judge::{is_in_parts, judge, words};
 use super::{Service, about, cash, outcomes, parse};
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::deeds::{self, Wanted};
 use crate::register::{Register, staff};
@@ -23,7 +22,6 @@ use serde::Deserialize;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::{SystemTime, UNIX_EPOCH};
 use utoipa::IntoParams;
 
 pub(super) fn commands() -> Vec<Command> {
@@ -52,11 +50,6 @@ const SAME_SECONDS: u64 = 60;
 const REASON_CHARS_MAX: usize = 500;
 /// Deeds in one answer.
 const DEEDS_MAX: u64 = 200;
-
-pub(super) fn micros() -> u64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(since.as_micros()).unwrap_or(u64::MAX)
-}
 
 /// The number of a deed: whoever asks for the same within one minute means the same.
 fn number(who: &str, ask: &Ask, minute: u64) -> [u8; 16] {
@@ -99,7 +92,7 @@ async fn draft(
         }
     }
     let waits = judge(app, asker, (&ask.path, &ask.body)).await?;
-    let (at, who) = (micros(), asker.login().to_owned());
+    let (at, who) = (app.clock.micros(), asker.login().to_owned());
     // A form that has a number of its own is the same one whenever it is sent again.
     let is_numbered = ask.body.get("reference").is_some_and(Value::is_string);
     let about = about::accounts(app, [(&*ask.path, &ask.body)]).await?.into_iter().next().flatten();
@@ -201,7 +194,7 @@ async fn carry_out(
     };
     let (state, answer, link) = outcome(&done);
     (deed.state, deed.answer) = (state, answer.to_string());
-    deed.decided = now();
+    deed.decided = app.clock.now();
     let (id, state, answer, at) = (deed.id, deed.state, deed.answer.clone(), deed.decided);
     app.registered(move |register| deeds::end(register, &id, state, &answer, at)).await?;
     let mut told = show_one(app, asker, deed).await?;
@@ -274,12 +267,12 @@ async fn second(Call { app, by: asker, at: id, .. }: Call, body: Judge) -> Resul
         false => (Became::Declined, asker.login().to_owned()),
     };
     let number = deed.id;
-    let judged = app.registered(move |register| {
+    let judged = app.registered_at(move |register, now| {
         if !deeds::judge(register, &number, state, &login, &reason)? {
             return Ok(None);
         }
         if state == Became::Declined {
-            deeds::end(register, &number, state, "", now())?;
+            deeds::end(register, &number, state, "", now)?;
         }
         deeds::one(register, &number)
     });

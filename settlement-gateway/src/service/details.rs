@@ -4,7 +4,6 @@ use super::accounts::{self, find};
 use super::asker::Asker;
 use super::command::{Call, Command, act, change, read};
 use super::{Service, parse};
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::holders::{self, Phone};
 use crate::register::{Register, details};
@@ -175,7 +174,7 @@ fn read_all(app: &Service, typed: SetDetails) -> Result<SetDetails, Problem> {
         born: each(typed.born, &|text| {
             let advice =
                 "date of birth: write day, month and year, as in 12.03.1980, or the year alone";
-            born(text, rules.zone.day(now())).ok_or_else(|| wrong(text, "born", advice))
+            born(text, rules.zone.day(app.clock.now())).ok_or_else(|| wrong(text, "born", advice))
         })?,
         address: each(typed.address, &|text| line(text, "postal address"))?,
         document: each(typed.document, &|text| line(text, "document"))?,
@@ -256,13 +255,13 @@ pub(crate) async fn pause(
     by: PausedBy,
     is_paused: bool,
 ) -> Result<Person, Problem> {
-    let surer = app.registered(move |register| {
+    let surer = app.registered_at(move |register, now| {
         let (accounts, mut surest) = (details::accounts(register, &account)?, None);
         for account in &accounts {
             surest = surest.max(details::paused(register, account)?.map(|it| it.by));
         }
         if surest <= Some(by) {
-            details::pause(register, &accounts, is_paused.then(|| Pause { since: now(), by }))?;
+            details::pause(register, &accounts, is_paused.then(|| Pause { since: now, by }))?;
         }
         Ok(surest.filter(|it| *it > by && !is_paused))
     });

@@ -4,7 +4,6 @@ use super::books::held;
 use super::command::{Call, Command, change, read};
 use super::logins::end_logins;
 use super::{Service, accounts, amount, limits, parse, parse_author};
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::{devices, guardians, if_migrated};
 use crate::wire::grants::{
@@ -210,7 +209,7 @@ pub(crate) async fn stop_lost(
 /// Whoever has a stopped device pays nothing by a login, either.
 async fn shut_out(app: &Service, author: PublicKey, but: Option<Hash>) -> Result<(), Problem> {
     end_logins(app, author, but).await?;
-    app.registered(move |register| if_migrated(devices::stop(register, &author, now()))).await
+    app.registered_at(move |register, now| if_migrated(devices::stop(register, &author, now))).await
 }
 
 pub(crate) fn reason_name(reason: FreezeReason) -> &'static str {

@@ -5,7 +5,6 @@ use super::command::{Call, Command, act, change, find as search};
 use super::logins::LINK_SECONDS;
 use super::secret;
 use super::{Service, details, parse, random};
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::holders::{self, Holder, Phone, State as Standing};
 use crate::register::{Register, details as persons, guardians, if_migrated, logins};
@@ -87,13 +86,17 @@ async fn show_all(app: &Service, which: Which) -> Result<Holders, Problem> {
     });
     let window = Window { after, limit: limit.or(Some(HOLDERS_MAX)) };
     let (found, next) = window.of(found.await?, |(id, _): &(String, _)| id)?;
-    let shown = app.registered(move |register| {
-        found.into_iter().map(|(_, holder)| render(register, holder)).collect()
+    let shown = app.registered_at(move |register, now| {
+        found.into_iter().map(|(_, holder)| render(register, holder, now)).collect()
     });
     Ok(Holders { holders: shown.await?, next })
 }
 
-pub(super) fn render(register: &dyn Register, holder: Holder) -> Result<Told, StoreError> {
+pub(super) fn render(
+    register: &dyn Register,
+    holder: Holder,
+    now: u64,
+) -> Result<Told, StoreError> {
     let accounts = holders::held(register, &holder.id)?;
     let person = |id: [u8; 16], allowance| {
         let name = holders::one(register, &id)?.map(|other| other.name).unwrap_or_default();
@@ -104,7 +107,7 @@ pub(super) fn render(register: &dyn Register, holder: Holder) -> Result<Told, St
     let wards = guardians::wards(register, &holder.id)?.into_iter();
     let wards = wards.map(|link| person(link.ward, link.allowance));
     Ok(Told {
-        pays_from: holders::pays_from(register, &holder.id, now())?,
+        pays_from: holders::pays_from(register, &holder.id, now)?,
         guardian: guardian.transpose()?,
         wards: wards.collect::<Result<_, _>>()?,
         holder: CustomerId(holder.id).to_string(),
@@ -144,7 +147,7 @@ async fn add(Call { app, .. }: Call, body: AddHolder) -> Result<HolderLink, Prob
         name: row.name,
         currency: row.currency.code(),
         tier: tier(body.tier)?,
-        since: now(),
+        since: app.clock.now(),
         state: Standing::Active,
     };
     let email = Some(body.email.trim()).filter(|it| !it.is_empty());
@@ -215,7 +218,7 @@ async fn release(Call { app, at: id, .. }: Call, body: Release) -> Result<Told, 
     let holder = find(&app, &id).await?;
     let customer: CustomerId = parse(&body.account, "account")?;
     let person = random()?;
-    let released = app.registered(move |register| {
+    let released = app.registered_at(move |register, now| {
         let held = holders::held(register, &holder.id)?;
         if !held.contains(&customer) {
             return Ok(Err(format!("{} does not log in by this account", holder.name)));
@@ -225,7 +228,7 @@ async fn release(Call { app, at: id, .. }: Call, body: Release) -> Result<Told, 
         }
         if_migrated(persons::part(register, &customer, person))?;
         holders::release(register, &holder.id, &customer)?;
-        Ok(Ok(render(register, holder)?))
+        Ok(Ok(render(register, holder, now)?))
     });
     let released = released.await?.map_err(Problem::conflict)?;
     app.desk.logins_changed();
@@ -236,7 +239,7 @@ async fn release(Call { app, at: id, .. }: Call, body: Release) -> Result<Told, 
 async fn approve(Call { app, at: id, .. }: Call, body: Tier) -> Result<HolderLink, Problem> {
     let (holder, tier) = (find(&app, &id).await?, tier(body.tier)?);
     let key = holder.key();
-    let has_login = app.registered(move |register| logins::is_invited(register, &key, now()));
+    let has_login = app.registered_at(move |register, now| logins::is_invited(register, &key, now));
     if holder.state == Standing::Active && has_login.await? {
         let detail = format!(
             "{} was approved already, and has a link: give a new one only if that is lost",
@@ -250,9 +253,9 @@ async fn approve(Call { app, at: id, .. }: Call, body: Tier) -> Result<HolderLin
     let row = AccountRow { name: holder.name.clone(), currency };
     let (number, is_new) = (holder.id, holder.state == Standing::Applied);
     let hours = u64::from(app.desk.rules.first_payment_after_h);
-    let taken = app.registered(move |register| {
+    let taken = app.registered_at(move |register, now| {
         if is_new && hours > 0 {
-            holders::wait(register, &number, now() + hours * 3_600)?;
+            holders::wait(register, &number, now + hours * 3_600)?;
         }
         if register.account(&customer)?.is_none() {
             register.name(&[(customer, row)])?;
@@ -288,9 +291,9 @@ async fn link(Call { app, at: id, .. }: Call) -> Result<HolderLink, Problem> {
 /// Notes how well the bank knows somebody.
 async fn rate(Call { app, at: id, .. }: Call, body: Tier) -> Result<Told, Problem> {
     let (holder, tier) = (find(&app, &id).await?, tier(body.tier)?);
-    let changed = app.registered(move |register| {
+    let changed = app.registered_at(move |register, now| {
         holders::change(register, &holder.id, holder.state, tier)?;
-        render(register, Holder { tier, ..holder })
+        render(register, Holder { tier, ..holder }, now)
     });
     let changed = changed.await?;
     app.desk.logins_changed();
@@ -304,8 +307,8 @@ async fn end(Call { app, at: id, .. }: Call) -> Result<Told, Problem> {
     for account in app.registered(move |register| holders::held(register, &holder.id)).await? {
         super::vouchers::cover::void(&app, account).await?;
     }
-    let ended = app.registered(move |register| {
-        let told = render(register, holder.clone())?;
+    let ended = app.registered_at(move |register, now| {
+        let told = render(register, holder.clone(), now)?;
         // The bank still calls back on the number.
         if let Some(first) =
             holders::held(register, &holder.id)?.first().filter(|_| !told.phone.is_empty())
@@ -314,7 +317,7 @@ async fn end(Call { app, at: id, .. }: Call) -> Result<Told, Problem> {
             if_migrated(persons::change(register, &persons::person(register, first)?, with_phone))?;
         }
         holders::end(register, &holder.id)?;
-        logins::shut_out(register, &holder.key(), now())?;
+        logins::shut_out(register, &holder.key(), now)?;
         Ok(Told { state: "ended".to_owned(), ..told })
     });
     let ended = ended.await?;
@@ -326,7 +329,7 @@ async fn give_link(app: &Service, holder: Holder) -> Result<HolderLink, Problem>
     let url = app.people_url.clone().ok_or_else(|| {
         Problem::conflict("customers cannot reach this gateway: start it with --people IP:PORT")
     })?;
-    let (secret, at) = (secret()?, now());
+    let (secret, at) = (secret()?, app.clock.now());
     let (hash, ends, key) = (blake3::hash(secret.as_bytes()), at + LINK_SECONDS, holder.key());
     let given = app.registered(move |register| {
         logins::give_link(register, &key, hash, (at, ends))?;

@@ -5,7 +5,6 @@ use super::Service;
 use super::books::held;
 use super::command::{Call, Command, read};
 use super::customer::open_account;
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::holds::{self, Hold};
 use crate::wire::holds::{Hold as Told, Holding, Holdings, Share};
@@ -32,7 +31,7 @@ pub(super) struct Found {
 
 /// Reads a pot, and changes nothing.
 pub(super) async fn find(app: &Service, pot: Pot) -> Result<Found, Problem> {
-    let (now, unread) = (now(), app.bank.ask(move |bank| bank.pot(pot)).await?);
+    let (now, unread) = (app.clock.now(), app.bank.ask(move |bank| bank.pot(pot)).await?);
     let held = app.stored(move |journal| {
         let held = unread.read();
         journal.sound().map(|()| held)

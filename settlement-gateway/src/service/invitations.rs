@@ -3,7 +3,6 @@
 use super::command::{Call, Command, change, find};
 use super::holders::of_account;
 use super::{Service, accounts, amount, limits};
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::risk;
 use crate::register::{INVITATION_SECONDS, Invitation, InvitationId, Register};
@@ -71,7 +70,7 @@ async fn invite(Call { app, .. }: Call, body: Invite) -> Result<Invited, Problem
         limit: limits::wanted(body.limit_minor, body.by_score)?.unwrap_or_default(),
         fund: amount(body.fund_minor)?,
         shows_name: body.show_name,
-        expires: now() + INVITATION_SECONDS,
+        expires: app.clock.now() + INVITATION_SECONDS,
         account: account.map(|(customer, _)| customer),
         guest: None,
         confirmed: None,
@@ -130,7 +129,7 @@ async fn withdraw(
     Call { app, .. }: Call,
     body: WithdrawInvitation,
 ) -> Result<Invitations, Problem> {
-    let (name, at) = (accounts::name(&body.name)?, now());
+    let (name, at) = (accounts::name(&body.name)?, app.clock.now());
     let held = app.registered(|register| register.invitations()).await?;
     let open = |it: &&Invitation| it.name == name && it.guest.is_none() && it.expires > at;
     let open: Vec<InvitationId> = held.iter().filter(open).map(|it| it.id).collect();
@@ -193,7 +192,7 @@ async fn confirm(Call { app, .. }: Call, body: Confirm) -> Result<Told, Problem>
     if limit.is_none_or(|it| !it.is_zero()) {
         limits::allow(&app, author, limit, Some(invitation.shows_name), false).await?;
     }
-    let (id, at) = (invitation.id, now());
+    let (id, at) = (invitation.id, app.clock.now());
     app.registered(move |register| register.confirm(&id, at)).await?;
     let confirmed = Invitation { confirmed: Some(at), ..invitation.clone() };
     Ok(render(&app, &confirmed, &known))

@@ -8,7 +8,6 @@ use super::command::{Call, Command, file, find};
 use super::owners::Owners;
 use super::statements::Days;
 use super::{Service, parse};
-use crate::clock::now;
 use crate::number::Number;
 use crate::problem::Problem;
 use crate::recovered::Recovered;
@@ -136,7 +135,7 @@ struct Part {
 }
 
 async fn list(Call { app, .. }: Call, which: Which) -> Result<Journal, Problem> {
-    let today = app.desk.rules.zone.day(now());
+    let today = app.desk.rules.zone.day(app.clock.now());
     let days = which
         .days
         .as_deref()

@@ -5,7 +5,6 @@ use super::asker::Asker;
 use super::command::find_change;
 use super::invitations::usual_currency;
 use super::{Service, about, receipts};
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::deeds::{self, Deed, Wanted};
 use crate::register::holders;
@@ -152,7 +151,7 @@ pub(super) async fn is_in_parts(
     }
     let Some(currency) = currency(app, &deed.path, &body).await? else { return Ok(false) };
     let zone = &app.desk.rules.zone;
-    let since = zone.begins(zone.day(now())) * 1_000_000;
+    let since = zone.begins(zone.day(app.clock.now())) * 1_000_000;
     let (ends, who) = (ends(&deed.account, &body), deed.who.clone());
     let in_all = app.registered(move |register| {
         let mut most = 0;

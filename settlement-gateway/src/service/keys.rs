@@ -3,7 +3,6 @@
 use super::command::{Call, Caller, Command, act, change, read};
 use super::customer::Customer;
 use super::{Service, accounts, parse, random, secret};
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::Register;
 use crate::register::programs::{self, HeldKey, KEYS, about};
@@ -172,7 +171,7 @@ async fn add<By: Caller>(Call { app, by, .. }: Call<By>, mut body: AddKey) -> Re
     if body.expires_s == Some(0) {
         return Err(Problem::input("this key would end at once: give it some time"));
     }
-    let (who, id, made) = (who(&by), CustomerId(random()?), now());
+    let (who, id, made) = (who(&by), CustomerId(random()?), app.clock.now());
     if !who.is_empty() && all(&app, who.clone()).await?.keys.len() >= KEYS_MAX {
         return Err(Problem::conflict(format!("you have {KEYS_MAX} keys: end one first")));
     }
@@ -213,7 +212,8 @@ async fn rotate<By: Caller>(
         if held.who != who(&by) {
             return Err(Problem::forbidden("this is a customer's key: the bank can only end it"));
         }
-        let (token, made, was) = (format!("{PREFIX}{id}-{}", secret()?), now(), &held.key);
+        let (token, made, was) =
+            (format!("{PREFIX}{id}-{}", secret()?), app.clock.now(), &held.key);
         let (ends, old_ends) = (made + (was.ends - was.made), Some(was.ends.min(made + overlap)));
         let key = Key { made, ends, old_ends, ..was.clone() };
         let new =
@@ -230,5 +230,5 @@ async fn end<By: Caller>(Call { app, by, at, .. }: Call<By>) -> Result<Key, Prob
     let (id, held) = named(&app, &who(&by), &at).await?;
     app.registered(move |register| KEYS.forget(register, &id.0)).await?;
     app.desk.logins_changed();
-    Ok(Key { ends: now(), old_ends: None, ..held.key })
+    Ok(Key { ends: app.clock.now(), old_ends: None, ..held.key })
 }

@@ -3,7 +3,6 @@
 use super::Service;
 use super::asker::Asker;
 use super::command::{Call, Command, read};
-use crate::clock::now;
 use crate::passwords;
 use crate::problem::Problem;
 use crate::register::staff::Member;
@@ -26,8 +25,8 @@ pub(crate) fn key_of(login: &str) -> String {
 
 /// The member whose token that is, and until when.
 pub(crate) async fn member(app: &Service, token: Hash) -> Result<Option<(Member, u64)>, Problem> {
-    let found = app.registered(move |register| {
-        let Some((who, ends)) = logins::logged_in(register, token, now())? else { return Ok(None) };
+    let found = app.registered_at(move |register, now| {
+        let Some((who, ends)) = logins::logged_in(register, token, now)? else { return Ok(None) };
         let Some(login) = who.strip_prefix("staff:") else { return Ok(None) };
         let member = staff::one(register, login)?.filter(|member| member.ended == 0);
         Ok(member.map(|member| (member, ends)))
@@ -43,12 +42,12 @@ pub(crate) async fn end_logins(
 ) -> Result<(), Problem> {
     let customer = app.bank.ask(move |bank| Some(bank.authors().get(&device)?.customer)).await?;
     let Some(customer) = customer else { return Ok(()) };
-    let ended = app.registered(move |register| {
+    let ended = app.registered_at(move |register, now| {
         let holder = holders::holder_of(register, &customer)?.map(|holder| holder.key());
         for who in holder.into_iter().chain([format!("account:{customer}")]) {
             match but {
                 Some(but) => logins::log_out_others(register, &who, but)?,
-                None => logins::log_out_everywhere(register, &who, now())?,
+                None => logins::log_out_everywhere(register, &who, now)?,
             }
         }
         Ok(())
@@ -70,14 +69,15 @@ pub(crate) async fn choose_password(
         let detail = "this link was used, or is older than two days, or a newer one has replaced it: ask for a new one";
         Problem::not_found(detail).because("no-link")
     };
-    let who = app.registered(move |register| logins::link_of(register, secret, now())).await?;
+    let who =
+        app.registered_at(move |register, now| logins::link_of(register, secret, now)).await?;
     let who = who.filter(|who| who.starts_with(of)).ok_or_else(gone)?;
     let (hash, key) = (app.desk.passwords.hash(password).await?, who.clone());
-    let choose = move |register: &dyn Register| {
+    let choose = move |register: &dyn Register, now| {
         programs::end_all(register, &key)?;
-        logins::choose_password(register, &key, secret, &hash, now())
+        logins::choose_password(register, &key, secret, &hash, now)
     };
-    if !app.registered(choose).await? {
+    if !app.registered_at(choose).await? {
         return Err(gone());
     }
     passwords::succeeded(app, &who).await?;

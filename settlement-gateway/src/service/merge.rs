@@ -3,7 +3,6 @@
 use super::accounts::find;
 use super::command::{Call, Command, act, change};
 use super::details::show;
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::erase::{self, Known};
 use crate::register::{Register, details, guardians, holders, logins, notes};
@@ -35,7 +34,7 @@ async fn merge(Call { app, at: account, .. }: Call, body: Merge) -> Result<Perso
     if a == b {
         return Err(Problem::input("this is the same account: name the other customer's"));
     }
-    app.registered(move |register| make_one(register, &a, &b)).await??;
+    app.registered_at(move |register, now| make_one(register, &a, &b, now)).await??;
     app.desk.logins_changed();
     // Nobody is paid by a guarantee for cheating on themselves.
     app.bank.handle(vec![Input::Link { a, b }]).await?;
@@ -46,6 +45,7 @@ fn make_one(
     register: &dyn Register,
     stays: &CustomerId,
     goes: &CustomerId,
+    now: u64,
 ) -> Result<Result<(), Problem>, StoreError> {
     let (login, other) = (details::login(register, stays)?, details::login(register, goes)?);
     let ends = other.as_ref().filter(|other| login.as_ref().is_some_and(|it| it.id != other.id));
@@ -62,7 +62,7 @@ fn make_one(
     }
     details::pause(register, &accounts, pause)?;
     if let Some(ends) = ends {
-        logins::shut_out(register, &ends.key(), now())?;
+        logins::shut_out(register, &ends.key(), now)?;
         holders::end(register, &ends.id)?;
     }
     if let Some(login) = login.or(other) {
@@ -106,7 +106,7 @@ async fn erase(Call { app, at: account, .. }: Call) -> Result<Done, Problem> {
         });
         all.push(Known { account, devices, references: references.await? });
     }
-    app.registered(move |register| erase::erase(register, &all, now())).await?;
+    app.registered_at(move |register, now| erase::erase(register, &all, now)).await?;
     app.desk.logins_changed();
     Ok(Done {})
 }

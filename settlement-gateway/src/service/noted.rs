@@ -2,9 +2,8 @@
 //! reason is answered as ever, and noted nowhere.
 
 use super::command::{Call, Command};
-use super::deeds::{check_length, micros, outcome};
+use super::deeds::{check_length, outcome};
 use super::{Service, about, reference};
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::deeds::{Deed, add, end, one};
 use crate::wire::deeds::State;
@@ -32,8 +31,9 @@ pub(crate) async fn answer(
     let done = command.answer(Call { number: Some(number), ..call }, came).await;
     if is_noted {
         let (state, kept, _) = outcome(&done);
-        let noted =
-            app.registered(move |register| end(register, &number, state, &kept.to_string(), now()));
+        let noted = app.registered_at(move |register, now| {
+            end(register, &number, state, &kept.to_string(), now)
+        });
         noted.await?;
     }
     done
@@ -50,7 +50,7 @@ async fn begin(
     let account = about::accounts(app, [(&*path, fields)]).await?.into_iter().next().flatten();
     let deed = Deed {
         id,
-        asked: micros(),
+        asked: app.clock.micros(),
         who: String::new(),
         path,
         body: fields.to_string(),

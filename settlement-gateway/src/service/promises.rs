@@ -2,7 +2,6 @@
 
 use super::books::number;
 use super::command::{Call, Command, read};
-use crate::clock::now;
 use crate::limits::RENEWALS_AT_ONCE;
 use crate::problem::Problem;
 use crate::wire::grants::Promises;
@@ -18,7 +17,8 @@ async fn show(Call { app, .. }: Call) -> Result<Promises, Problem> {
     loop {
         let some = from..from + RENEWALS_AT_ONCE;
         from = some.end;
-        let found = app.bank.ask(move |bank| bank.promisable(some, now())).await?;
+        let now = app.clock.now();
+        let found = app.bank.ask(move |bank| bank.promisable(some, now)).await?;
         let Some(found) = found else { break };
         for (currency, held) in found {
             *sums.entry(currency).or_default() += held;

@@ -6,7 +6,6 @@ use super::cash::{correction, first_correction};
 use super::command::{Call, Command, change, read};
 use super::transfers::booked;
 use super::{Service, accounts, amount, judge, parse, switches};
-use crate::clock::now;
 use crate::number::Number;
 use crate::problem::Problem;
 use crate::register::{Register, slips, tills};
@@ -168,7 +167,8 @@ async fn correct(call: Call, body: Correct) -> Result<Cash, Problem> {
     accounts::carry_out(&app, operation, body.memo, cash.slip).await?;
     if let Some(till) = till {
         let change_minor = if is_given { -minor.cast_signed() } else { minor.cast_signed() };
-        let by = Explained { at: now(), deed: CustomerId(deed).to_string(), change_minor };
+        let by =
+            Explained { at: app.clock.now(), deed: CustomerId(deed).to_string(), change_minor };
         app.registered(move |register| tills::explain(register, &till, by)).await?;
     }
     Ok(named(&app, &body.of).await?.1)

@@ -12,7 +12,6 @@ pub(crate) mod watch;
 
 use super::command::{Call, Command, change, read};
 use super::{Service, accounts, limits};
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::risk::{self, Set};
 use crate::store::AccountRow;
@@ -109,7 +108,7 @@ struct Weighed {
 async fn weigh(app: &Service, account: CustomerId, currency: Currency) -> Result<Weighed, Problem> {
     let (policy, life) =
         (Policy::of(app).await?, history::of(app, account, currency, MONTH).await?);
-    let facts = life.at(now()).facts();
+    let facts = life.at(app.clock.now()).facts();
     let allowed = minor(app.desk.rules.limit_tiers.limit(&policy.card, &facts), currency);
     Ok(Weighed { policy, facts, allowed })
 }

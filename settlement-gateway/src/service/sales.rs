@@ -2,7 +2,6 @@
 //! takes one payment, whoever pays and in whichever way, and the payee's phone hears that it was paid.
 
 use super::Service;
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::{Register, sales};
 use hundi_journal::payments::Payment;
@@ -22,8 +21,8 @@ const PAYMENTS_MAX: usize = 2_000;
 const BEGINNING: [u8; 4] = *b"code";
 
 /// The reference under which the code of one sale is paid; none for one on a wall.
-pub(super) fn sale(asked: &PaymentRequest) -> Option<[u8; 16]> {
-    let is_one = !asked.request.is_standing() && u64::from(asked.expires) <= now() + SALE_SECONDS;
+pub(super) fn sale(asked: &PaymentRequest, now: u64) -> Option<[u8; 16]> {
+    let is_one = !asked.request.is_standing() && u64::from(asked.expires) <= now + SALE_SECONDS;
     is_one.then(|| reference(&asked.payee.key, &asked.request, asked.amount))
 }
 
@@ -61,7 +60,7 @@ fn withdrawn(payee: &PublicKey, request: &RequestId) -> [u8; 16] {
 
 /// Fails if a sale that nobody has paid at the counter was paid by a phone, or taken back, or is over.
 pub(super) async fn check(app: &Service, asked: &PaymentRequest) -> Result<(), Problem> {
-    check_time(asked)?;
+    check_time(asked, app.clock.now())?;
     let sale = withdrawn(&asked.payee.key, &asked.request);
     if app.registered(move |register| sales::is_withdrawn(register, &sale)).await? {
         let detail = "this code was taken back: ask for a new one";
@@ -72,7 +71,7 @@ pub(super) async fn check(app: &Service, asked: &PaymentRequest) -> Result<(), P
         let customer = bank.authors().get(&payee.key)?.customer;
         Some(bank.payments(customer, u64::MAX))
     });
-    let (payments, since) = (payments.await?, now().saturating_sub(SALE_SECONDS));
+    let (payments, since) = (payments.await?, app.clock.now().saturating_sub(SALE_SECONDS));
     let is_answer = move |paid: &Payment| {
         let is_nothing = matches!(paid.entry.standing, Standing::Decided(outcome)
             if !matches!(outcome, Outcome::Settled | Outcome::Contested));
@@ -85,21 +84,21 @@ pub(super) async fn check(app: &Service, asked: &PaymentRequest) -> Result<(), P
         let paid = parts.map(|it| it.sum().minor()).reduce(u64::saturating_add);
         journal.sound().map(|()| paid >= Some(sum.minor()))
     });
-    if is_paid.await? { Err(sold(asked)) } else { Ok(()) }
+    if is_paid.await? { Err(sold(asked, app.clock.now())) } else { Ok(()) }
 }
 
 /// Fails if a code is over.
-pub(super) fn check_time(asked: &PaymentRequest) -> Result<(), Problem> {
-    if u64::from(asked.expires) >= now() {
+pub(super) fn check_time(asked: &PaymentRequest, now: u64) -> Result<(), Problem> {
+    if u64::from(asked.expires) >= now {
         return Ok(());
     }
     Err(Problem::conflict("this code is over: ask for a new one").because("request-over"))
 }
 
 /// Refuses the code of a sale that somebody else has paid.
-pub(super) fn sold(asked: &PaymentRequest) -> Problem {
+pub(super) fn sold(asked: &PaymentRequest, now: u64) -> Problem {
     let paid = || Problem::conflict("this code was paid already: ask for a new one");
-    check_time(asked).err().unwrap_or_else(|| paid().because("code-paid"))
+    check_time(asked, now).err().unwrap_or_else(|| paid().because("code-paid"))
 }
 
 /// A phone has taken a request back: nobody pays it at the counter any more.
@@ -108,7 +107,7 @@ pub(crate) async fn withdraw(
     payee: &PublicKey,
     request: &RequestId,
 ) -> Result<(), Problem> {
-    let (sale, at) = (withdrawn(payee, request), now());
+    let (sale, at) = (withdrawn(payee, request), app.clock.now());
     let earlier = at.saturating_sub(2 * SALE_SECONDS);
     app.registered(move |register: &dyn Register| sales::withdraw(register, &sale, at, earlier))
         .await

@@ -5,7 +5,6 @@ use super::Service;
 use super::accounts::{find, find_open, show_account};
 use super::command::{self, Call, Command, act};
 use super::holders::{find as find_holder, render};
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::holders::{self, State as Standing};
 use crate::register::{Register, guardians, notes};
@@ -33,7 +32,7 @@ pub(super) fn commands() -> Vec<Command> {
 
 async fn check(Call { app, at: account, .. }: Call) -> Result<Account, Problem> {
     let (customer, row) = find_open(&app, &account).await?;
-    app.registered(move |register| notes::check_shop(register, &customer, now())).await?;
+    app.registered_at(move |register, now| notes::check_shop(register, &customer, now)).await?;
     show_account(&app, customer, row).await
 }
 
@@ -65,14 +64,14 @@ async fn guard(Call { app, at: id, .. }: Call, body: Guard) -> Result<Told, Prob
         return Err(Problem::input("nobody is their own guardian: name somebody else"));
     }
     let (ward, guardian) = (ward.id, guardian.id);
-    let linked = app.registered(move |register| {
+    let linked = app.registered_at(move |register, now| {
         if guardians::of(register, &guardian)?.is_some() {
             return Ok(Err("whoever has a guardian looks after nobody else: name another one"));
         }
         if !guardians::wards(register, &ward)?.is_empty() {
             return Ok(Err("this customer looks after somebody else: end that first"));
         }
-        guardians::link(register, &ward, &guardian, now())?;
+        guardians::link(register, &ward, &guardian, now)?;
         let is_it = guardians::of(register, &ward)?.is_some_and(|it| it.guardian == guardian);
         Ok(if is_it { Ok(()) } else { Err("this customer has another guardian: end that first") })
     });
@@ -91,9 +90,9 @@ async fn change(
     id: [u8; 16],
     change: impl FnOnce(&dyn Register) -> Result<(), StoreError> + Send + 'static,
 ) -> Result<Told, Problem> {
-    let changed = app.registered(move |register| {
+    let changed = app.registered_at(move |register, now| {
         change(register)?;
-        holders::one(register, &id)?.map(|holder| render(register, holder)).transpose()
+        holders::one(register, &id)?.map(|holder| render(register, holder, now)).transpose()
     });
     let changed = changed.await?;
     app.desk.logins_changed();

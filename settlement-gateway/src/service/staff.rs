@@ -4,7 +4,6 @@ use super::command::{Call, Command, act, change, read};
 use super::logins::{LINK_SECONDS, key_of};
 use super::secret;
 use super::{Service, accounts};
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::staff::Member;
 use crate::register::{logins, staff};
@@ -68,7 +67,8 @@ async fn add(Call { app, .. }: Call, body: AddMember) -> Result<LoginLink, Probl
             "a login has {least} to {most} letters (a to z), digits, dots or hyphens, as in meera.iyer"
         )));
     }
-    let member = Member { login: login.clone(), name, role: body.role, since: now(), ended: 0 };
+    let member =
+        Member { login: login.clone(), name, role: body.role, since: app.clock.now(), ended: 0 };
     app.registered(move |register| staff::keep(register, &member)).await?;
     give_link(&app, login).await
 }
@@ -86,9 +86,9 @@ async fn link(Call { app, at: login, .. }: Call) -> Result<LoginLink, Problem> {
 /// Ends somebody's access at once, everywhere.
 async fn end(Call { app, at: login, .. }: Call) -> Result<Staff, Problem> {
     let member = find(&app, &login).await?;
-    let ended = app.registered(move |register| {
-        staff::keep(register, &Member { ended: now(), ..member.clone() })?;
-        logins::shut_out(register, &key_of(&member.login), now())
+    let ended = app.registered_at(move |register, now| {
+        staff::keep(register, &Member { ended: now, ..member.clone() })?;
+        logins::shut_out(register, &key_of(&member.login), now)
     });
     ended.await?;
     show_all(&app).await
@@ -101,7 +101,7 @@ async fn find(app: &Service, login: &str) -> Result<Member, Problem> {
 }
 
 async fn give_link(app: &Service, login: String) -> Result<LoginLink, Problem> {
-    let (secret, at) = (secret()?, now());
+    let (secret, at) = (secret()?, app.clock.now());
     let (who, hash, ends) = (key_of(&login), blake3::hash(secret.as_bytes()), at + LINK_SECONDS);
     let given = app.registered(move |register| logins::give_link(register, &who, hash, (at, ends)));
     given.await?;

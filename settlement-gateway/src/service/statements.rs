@@ -4,7 +4,6 @@
 use super::books::number;
 use super::days::parse_day;
 use super::{Service, blocking, cash};
-use crate::clock::now;
 use crate::own;
 use crate::problem::Problem;
 use crate::recovered::Recovered;
@@ -114,7 +113,7 @@ pub(crate) async fn make(
     days: Days,
 ) -> Result<Statement, Problem> {
     let zone = &app.desk.rules.zone;
-    let today = zone.day(now());
+    let today = zone.day(app.clock.now());
     if days.from > today {
         return Err(Problem::input(format!(
             "{} is still to come: ask for days until {today}",
@@ -147,7 +146,7 @@ pub(crate) async fn make(
         time_zone: zone.name().to_owned(),
         from: days.from.to_string(),
         to: days.to.to_string(),
-        made_at: zone.rfc3339(now()),
+        made_at: zone.rfc3339(app.clock.now()),
         language: Language::default(),
         accounts: told,
     })

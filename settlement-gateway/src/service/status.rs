@@ -2,7 +2,7 @@
 
 use super::books;
 use super::command::{Call, Command, change, read};
-use crate::clock::{is_doubted, now};
+use crate::clock::is_doubted;
 use crate::monitor::Glance;
 use crate::problem::Problem;
 use crate::wire::staff::Role::Admin;
@@ -31,7 +31,7 @@ async fn status(Call { app, .. }: Call) -> Result<Status, Problem> {
     let listen = app.daemon.listening().await?;
     let (status, frozen) = app.daemon.ask(|engine, _| (engine.status(), frozen(engine))).await?;
     // Also so that the answer is about everything that was decided before.
-    let time = now();
+    let time = app.clock.now();
     let asked = app.bank.ask(move |bank| {
         (bank.checkpoint_due(), fault(bank), is_doubted(bank, time), bank.bank_time(time))
     });

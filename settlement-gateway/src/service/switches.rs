@@ -2,7 +2,6 @@
 
 use super::command::{Call, Command, change, read};
 use super::{Service, accounts};
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::switches;
 use crate::wire::staff::Role::Reviewer;
@@ -28,7 +27,7 @@ async fn list(app: &Service) -> Result<Switches, Problem> {
 
 async fn off(Call { app, .. }: Call, body: SwitchOff) -> Result<Switches, Problem> {
     let notice = accounts::line(&body.notice, "notice", NOTICE_BYTES_MAX)?;
-    let switch = Switch { way: body.way, group: body.group, notice, since: now() };
+    let switch = Switch { way: body.way, group: body.group, notice, since: app.clock.now() };
     app.registered(move |register| switches::off(register, &switch)).await?;
     app.desk.logins_changed();
     list(&app).await

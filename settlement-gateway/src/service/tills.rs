@@ -6,7 +6,6 @@ use super::books::number;
 use super::command::{Call, Command, change, find, read};
 use super::statements::Days;
 use super::{Service, amount, judge, parse, receipts};
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::deeds::{self, Wanted};
 use crate::register::{staff, tills};
@@ -103,7 +102,7 @@ async fn open(call: Call, body: OpenTill) -> Result<Till, Problem> {
         till: id.clone(),
         teller: by.login().to_owned(),
         currency: parse_currency(&body.currency).map_err(Problem::input)?.code(),
-        opened: now(),
+        opened: app.clock.now(),
         float_minor,
         in_minor: 0,
         out_minor: 0,
@@ -149,7 +148,7 @@ async fn close(call: Call, body: CloseTill) -> Result<Till, Problem> {
         let counted_minor = amount(body.counted_minor)?.minor();
         let difference_minor = number(i128::from(counted_minor) - i128::from(till.expected_minor));
         let count = Count {
-            at: now(),
+            at: app.clock.now(),
             by: by.login().to_owned(),
             deed: deed.clone(),
             counted_minor,

@@ -12,7 +12,6 @@ use super::days::parse_day;
 use super::holds::{Found, settle};
 use super::money::{key_used, operate};
 use super::{Service, accounts, amount, switches, transfers};
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::holds::{self, Hold, Share};
 use crate::register::vouchers::{self, FATES, Sheet};
@@ -141,7 +140,7 @@ async fn issue(call: Call, body: IssueSheet) -> Result<Told, Problem> {
             "a sheet has 1 to {COUNT_MAX} vouchers, each of more than nothing"
         )));
     }
-    let (zone, made) = (&app.desk.rules.zone, now());
+    let (zone, made) = (&app.desk.rules.zone, app.clock.now());
     let last = body
         .last_day
         .as_deref()
@@ -245,12 +244,12 @@ async fn all_told(
     mut sheets: Vec<Sheet>,
     most: usize,
 ) -> Result<Vec<(Sheet, Told)>, Problem> {
-    sheets.sort_by_key(|it| (it.until <= now(), Reverse(it.made)));
+    sheets.sort_by_key(|it| (it.until <= app.clock.now(), Reverse(it.made)));
     let mut all = Vec::new();
     for sheet in sheets
         .into_iter()
         .enumerate()
-        .take_while(|(at, it)| *at < most || it.until > now())
+        .take_while(|(at, it)| *at < most || it.until > app.clock.now())
         .map(|(_, it)| it)
     {
         match told(app, sheet.clone()).await {
@@ -383,7 +382,9 @@ async fn print(Call { app, by, at: number, .. }: Call, body: PrintSheet) -> Resu
             Problem::forbidden("only who has issued a sheet prints it").because("not-allowed")
         );
     }
-    if told.state != State::Open || sheet.printed.is_some_and(|at| now() > at + PRINT_AGAIN) {
+    if told.state != State::Open
+        || sheet.printed.is_some_and(|at| app.clock.now() > at + PRINT_AGAIN)
+    {
         return Err(Problem::conflict(
             "this sheet was printed before, or has ended: if it is lost, stop it and issue another",
         ));
@@ -407,7 +408,7 @@ async fn print(Call { app, by, at: number, .. }: Call, body: PrintSheet) -> Resu
         let file = super::blocking(move || hundi_statement::vouchers::write(&paper)).await?;
         told.pdf = Some(BASE64.encode(&file.map_err(Problem::conflict)?));
     }
-    let at = now();
+    let at = app.clock.now();
     app.registered(move |register| vouchers::printed(register, &sheet, at)).await?;
     Ok(Told { printed: told.printed.or(Some(at)), ..told })
 }

@@ -3,7 +3,6 @@
 use super::command::{Call, Caller, Command, act, change, read};
 use super::keys::{check_maker, who};
 use super::{Service, accounts, feed, parse, random};
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::programs::{self, HeldWebhook, WEBHOOKS, about};
 use crate::webhooks::post;
@@ -77,7 +76,7 @@ async fn add<By: Caller>(
         url,
         account: account.map(|it| it.to_string()),
         types: body.types,
-        made: now(),
+        made: app.clock.now(),
         after: feed::head(&app).await?.to_string(),
         failing: None,
         secret: Some(format!("whsec_{}", BASE64.encode(&[random()?, random()?].concat()))),

@@ -1,7 +1,7 @@
 //! Posting events to a receiver, signed as Standard Webhooks says. Whoever names an address gets nothing inside the bank by it: the
 //! address is judged as it is connected to, and no redirect or proxy is followed.
 
-use crate::clock::now;
+use crate::clock::Clock;
 use crate::problem::Problem;
 use crate::wire::events::Event;
 use crate::wire::programs::Webhook;
@@ -154,7 +154,8 @@ fn one(agent: &Agent, hook: &Webhook, event: &Event) -> Result<(), Refused> {
     let body = serde_json::to_vec(event).map_err(|error| refused(&error.to_string()))?;
     // Where books go on after a restore there has been another event.
     let id = format!("{}_{}", event.kind.replace('.', "_"), event.cursor);
-    let at = now().cast_signed();
+    // The receiver compares this with its own clock, which a sandbox does not move.
+    let at = Clock::system().now().cast_signed();
     let signer = standardwebhooks::Webhook::new(hook.secret.as_deref().unwrap_or_default());
     let signature = signer
         .and_then(|it| it.sign(&id, at, &body))

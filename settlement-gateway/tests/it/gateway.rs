@@ -3,6 +3,7 @@
 use crate::client::Api;
 use crate::command_line::unused;
 use hundi_gateway::app::{self, Application};
+use hundi_gateway::clock::Clock;
 use hundi_gateway::config::{Config, Desk, People};
 use hundi_gateway::earlier::Earlier;
 use hundi_gateway::keys::{self, Membership};
@@ -147,7 +148,7 @@ async fn build(
         let earlier =
             earlier.and_then(|it| Earlier::at(&format!("{it}=127.0.0.1:0"))).into_iter().collect();
         let config = Config { people, earlier, desk, store, ..Config::new(home.clone()) };
-        match app::build(config).await {
+        match app::build_with_clock(config, Clock::movable()).await {
             Ok(application) => return application,
             Err(error) if format!("{error}").contains("in use by process") => {
                 tokio::time::sleep(Duration::from_millis(20)).await;
@@ -184,6 +185,13 @@ pub fn open(api: &Api, name: &str, seed: u8, fund: u64, limit: u64) -> (Person, 
     );
     assert_eq!(granted["serial"], 1);
     (device, account)
+}
+
+pub const DAY: u64 = 86_400;
+
+/// Lets that many seconds pass at the gateway.
+pub fn advance(api: &Api, seconds: u64) {
+    api.ok("/v1/clock/advance", &json!({ "seconds": seconds }));
 }
 
 pub fn balance(api: &Api, account: &str) -> u64 {

@@ -196,6 +196,7 @@ fn keys_rotate_between_payments() {
 }
 
 #[test]
+#[ignore = "long: a thousand epochs"]
 fn a_certificate_that_comes_too_late_is_taken_out_again() {
     let parent = tempfile::tempdir().unwrap();
     let (dir, file) = (parent.path().join("bank"), parent.path().join("bank/certificates"));

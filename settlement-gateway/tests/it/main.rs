@@ -7,6 +7,7 @@ mod brokers;
 mod cheats;
 mod clearing;
 mod client;
+mod clock;
 mod command_line;
 mod contacts;
 mod containers;

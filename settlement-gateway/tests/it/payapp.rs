@@ -11,7 +11,6 @@ use data_encoding::HEXLOWER;
 use hundi_gateway::config::Desk;
 use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};
-use std::path::PathBuf;
 use ureq::http::{HeaderMap, Request};
 
 /// The app on one phone.
@@ -155,7 +154,6 @@ struct Bank {
     staff: Api,
     counter: Api,
     app: App,
-    register: PathBuf,
 }
 
 impl Bank {
@@ -165,6 +163,14 @@ impl Bank {
         self.staff.ok(&format!("/v1/holders/{}/tier", user.account()), &json!({ "tier": 1 }));
         self.on(&user, "fund", &json!({ "amount_minor": rupees * 100 }));
         user
+    }
+
+    /// Lets days pass. Logins last one day, so these users log in again.
+    fn pass_days(&self, days: u64, users: [(&mut App, &str); 2]) {
+        crate::gateway::advance(&self.staff, days * crate::gateway::DAY);
+        for (user, name) in users {
+            *user = self.app.login(&format!("{name}@example.org"), "secret");
+        }
     }
 
     fn shop(&self, name: &str) -> App {
@@ -186,10 +192,9 @@ async fn at_bank(test: impl FnOnce(&Bank) + Send + 'static) {
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
     let (running, counter) = Running::start_for(&home, Desk::default(), Some("payapp")).await;
-    let (app, register) =
-        (App::at(running.earlier.as_ref().unwrap()), hundi_gateway::app::register_file(&home));
+    let app = App::at(running.earlier.as_ref().unwrap());
     let tested = running.with(move |staff| {
-        test(&Bank { staff: staff.clone(), counter, app, register });
+        test(&Bank { staff: staff.clone(), counter, app });
         audited(staff);
     });
     tested.await;

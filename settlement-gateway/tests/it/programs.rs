@@ -64,9 +64,9 @@ async fn a_key_does_what_its_rights_say_for_its_owner_alone_until_it_ends() {
         assert_eq!([&key, &second].map(|it| it.get("/v1/me").0), [200, 200]);
         let third = shop.with_token(text(&rotate(0)["secret"]));
         assert_eq!([&key, &second, &third].map(|it| it.get("/v1/me").0), [401, 401, 200]);
-        let over = shop.ok("/v1/keys", &json!({ "name": "over", "rights": ["read"], "expires_s": 1 }));
-        let ends = std::time::UNIX_EPOCH + std::time::Duration::from_secs(over["ends"].as_u64().unwrap() + 1);
-        std::thread::sleep(ends.duration_since(std::time::SystemTime::now()).unwrap_or_default());
+        let over = shop.ok("/v1/keys", &json!({ "name": "over", "rights": ["read"], "expires_s": 3_600 }));
+        assert_eq!(shop.with_token(text(&over["secret"])).get("/v1/me").0, 200);
+        crate::gateway::advance(bank, 3_601);
         assert_eq!(shop.with_token(text(&over["secret"])).get("/v1/me").0, 401);
         // Whoever had stolen the password keeps nothing.
         let link = bank.ok(&format!("/v1/holders/{to}/link"), &json!({}));

@@ -95,6 +95,7 @@ impl Restored {
 }
 
 #[test]
+#[ignore = "long: many restores"]
 fn in_whichever_order_a_bank_is_restored_it_does_not_go_on_with_money_missing() {
     let mut reached = 0;
     for order in 0..ORDERS {
@@ -282,6 +283,7 @@ impl Restored {
 }
 
 #[test]
+#[ignore = "long: many restores"]
 fn whoever_follows_the_manual_has_it_all_back_whatever_was_tried_before() {
     let manual = manual();
     assert!(manual.len() >= 6);

@@ -1,9 +1,9 @@
 //! `sandbox`: a bank to try.
 
 use crate::client::Api;
-use crate::command_line::{connect, fails};
+use crate::command_line::{connect, fails, json as run};
 use crate::events::text;
-use crate::gateway::audited;
+use crate::gateway::{DAY, audited};
 use crate::payapp::App;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
@@ -42,7 +42,8 @@ fn a_sandbox_has_its_demo_customers_and_leaves_nothing_behind() {
         .iter()
         .find_map(|it| it.trim().strip_suffix("/counter"))
         .unwrap_or_else(|| panic!("{said:?}"));
-    let bank = connect(Path::new(said.last().unwrap().split_once('=').unwrap().1));
+    let dir = Path::new(said.last().unwrap().split_once('=').unwrap().1);
+    let bank = connect(dir);
     let people = Api::new(people.to_owned(), String::new());
     let logins = ["alice", "bob", "charlie", "shopkeeper", "chai", "pharmacy"].map(|name| {
         let login = people.ok(
@@ -87,6 +88,10 @@ fn a_sandbox_has_its_demo_customers_and_leaves_nothing_behind() {
     );
     assert_eq!(said.iter().filter(|it| it.contains("#join=")).count(), 2);
     bank.with_token("").ok("/v1/logins", &json!({ "login": "clerk", "password": "password123" }));
+    let before = bank.read("/v1/status")["time"].as_u64().unwrap();
+    assert!(run(dir, &["advance-clock", "40d"])["time"].as_u64().unwrap() >= before + 40 * DAY);
+    assert_eq!(logins[0].get("/v1/accounts").0, 401, "the login has expired");
+    fails(dir, &["advance-clock", "401d"], 2, "at most 400 days");
     audited(&bank);
     kill_process(Pid::from_child(&sandbox.0), Signal::HUP).unwrap();
     assert!(sandbox.0.wait().unwrap().success());

@@ -166,16 +166,12 @@ async fn a_customer_has_five_small_ones_and_what_nobody_redeems_returns() {
         assert_eq!(asha.ok(&stop, &json!({}))["returned_minor"], 500);
 
         // Nobody looks at it.
-        let brief = make("g", json!({ "amount_minor": 100_000, "expires_s": 2 }));
+        let brief = make("g", json!({ "amount_minor": 100_000, "expires_s": 3_600 }));
+        crate::gateway::advance(bank, 3_601);
         until(bank, &format!("/v1/accounts/{hers}"), |it| it["balance_minor"] == 198_000);
         assert_eq!(bank.read(&format!("/v1/vouchers/{}", brief["sheet"]))["state"], "ended");
-        // A slow machine has ended it before it was signed.
-        if let Some(code) = brief["vouchers"][0]["code"].as_str() {
-            assert_eq!(
-                ravi.post("/v1/vouchers/take", &json!({ "code": code })).1["code"],
-                "voucher-late"
-            );
-        }
+        let late = json!({ "code": brief["vouchers"][0]["code"] });
+        assert_eq!(ravi.post("/v1/vouchers/take", &late).1["code"], "voucher-late");
     })
     .await;
 }

@@ -1,7 +1,6 @@
 //! Logging in, out, and choosing a password.
 
 use crate::api::{App, Service};
-use crate::clock::now;
 use crate::problem::{Body, Problem};
 use crate::register::staff::Member;
 use crate::register::{Register, logins, staff};
@@ -25,7 +24,7 @@ pub(crate) async fn log_in(
 ) -> Result<Json<LoggedIn>, Problem> {
     let login = body.login.trim().to_lowercase();
     let key = key_of(&login);
-    passwords::begin(&app, &key, now()).await?;
+    passwords::begin(&app, &key, app.clock.now()).await?;
     let known = app.registered(move |register| {
         let member = staff::one(register, &login)?.filter(|member| member.ended == 0);
         Ok((member, logins::password_of(register, &key_of(&login))?))
@@ -58,7 +57,8 @@ async fn working(app: &Service, login: String) -> Result<Member, Problem> {
 
 async fn begin(app: &Service, member: Member) -> Result<Json<LoggedIn>, Problem> {
     let token = secret()?;
-    let (who, hash, began) = (key_of(&member.login), blake3::hash(token.as_bytes()), now());
+    let (who, hash, began) =
+        (key_of(&member.login), blake3::hash(token.as_bytes()), app.clock.now());
     let ends = began + LOGIN_SECONDS;
     let noted = move |register: &dyn Register| logins::log_in(register, &who, hash, (began, ends));
     app.registered(noted).await?;
@@ -89,7 +89,7 @@ pub(crate) async fn change_password(
     let locked = |why: Problem| {
         if why.is_ours() { why } else { Problem::forbidden(why.spelled().detail).because("locked") }
     };
-    passwords::begin(&app, &key, now()).await.map_err(locked)?;
+    passwords::begin(&app, &key, app.clock.now()).await.map_err(locked)?;
     let hash = app.registered(move |register| logins::password_of(register, &who)).await?;
     if !app.desk.passwords.verify(body.old, hash).await? {
         return Err(
@@ -109,8 +109,8 @@ pub(crate) async fn log_out(
 ) -> Result<Json<Done>, Problem> {
     let token = guard::bearer(&headers).map(|token| blake3::hash(token.as_bytes()));
     let (who, everywhere) = (key_of(asker.login()), body.everywhere);
-    let ended = app.registered(move |register| match token {
-        _ if everywhere => logins::log_out_everywhere(register, &who, now()),
+    let ended = app.registered_at(move |register, now| match token {
+        _ if everywhere => logins::log_out_everywhere(register, &who, now),
         Some(token) => logins::log_out(register, token),
         None => Ok(()),
     });

@@ -1,12 +1,11 @@
 //! Becoming a customer, logging in and out.
 
 use super::Me;
-use crate::clock::now;
 use crate::people::account::asks;
 use crate::people::{Here, People};
 use crate::problem::{Body, Problem};
 use crate::register::holders::{self, Holder, Phone, State as Standing};
-use crate::register::{Register, details, logins};
+use crate::register::{details, logins};
 use crate::service::accounts;
 use crate::service::customer::logins::{by_password, tried};
 use crate::service::customer::{self, OF_OWNER, SCANNED, scanned};
@@ -57,7 +56,7 @@ pub(super) async fn apply(
         name,
         currency: currency.map_err(Problem::input)?.code(),
         tier: 0,
-        since: now(),
+        since: people.app.clock.now(),
         state: Standing::Applied,
     };
     let taken = people.app.registered(move |register| {
@@ -128,9 +127,9 @@ pub(in crate::people) async fn by_code(
     let code = question.about.as_deref().and_then(|about| about.strip_prefix(CODE));
     let code = code.and_then(|code| code.parse().ok());
     let hash = scanned(&code.ok_or_else(|| Problem::input("scan the code on the bank's page"))?);
-    let is_own = people.app.registered(move |register| {
-        logins::log_in(register, &key, hash, (now(), now() + SCANNED_SECONDS))?;
-        Ok(logins::logged_in(register, hash, now())?.is_some_and(|(who, _)| who == key))
+    let is_own = people.app.registered_at(move |register, now| {
+        logins::log_in(register, &key, hash, (now, now + SCANNED_SECONDS))?;
+        Ok(logins::logged_in(register, hash, now)?.is_some_and(|(who, _)| who == key))
     });
     if !is_own.await? {
         let detail = "this code was used: load the page again, and scan the new one";
@@ -170,9 +169,9 @@ pub(super) async fn choose(
 
 async fn begin(people: &People, key: String, kind: &str) -> Result<Json<Login>, Problem> {
     let token = format!("{kind}{}", secret()?);
-    let ends = now() + LOGIN_SECONDS;
+    let ends = people.app.clock.now() + LOGIN_SECONDS;
     let customer = customer::logins::begin(&people.app, key, &token, ends).await?;
-    Ok(Json(Login { token, ends, holder: customer.told() }))
+    Ok(Json(Login { token, ends, holder: customer.told(people.app.clock.now()) }))
 }
 
 /// Who is logged in, and by which clock the bank counts days.
@@ -189,13 +188,15 @@ pub(super) struct LoggedIn {
 pub(super) async fn me(State(people): Here, Extension(me): Me) -> Json<LoggedIn> {
     let time_zone = people.app.desk.rules.zone.name().to_owned();
     let customer = me.key.rsplit(':').next().unwrap_or_default().to_owned();
-    Json(LoggedIn { holder: me.told(), customer, time_zone })
+    Json(LoggedIn { holder: me.told(people.app.clock.now()), customer, time_zone })
 }
 
 pub(super) async fn end(State(people): Here, Extension(me): Me) -> Result<Json<Done>, Problem> {
     let key = me.key.clone();
-    let ended = move |register: &dyn Register| logins::log_out_everywhere(register, &key, now());
-    people.app.registered(ended).await?;
+    people
+        .app
+        .registered_at(move |register, now| logins::log_out_everywhere(register, &key, now))
+        .await?;
     people.app.desk.logins_changed();
     Ok(Json(Done {}))
 }

@@ -2,7 +2,6 @@
 //! a while, and guardians say how much.
 
 use super::Customer;
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::guardians::{self, Payment};
 use crate::register::{Register, holders};
@@ -41,8 +40,12 @@ pub(super) struct Bounds {
 }
 
 impl Bounds {
-    pub(super) fn of(register: &dyn Register, holder: &[u8; 16]) -> Result<Self, StoreError> {
-        let pays_from = holders::pays_from(register, holder, now())?;
+    pub(super) fn of(
+        register: &dyn Register,
+        holder: &[u8; 16],
+        now: u64,
+    ) -> Result<Self, StoreError> {
+        let pays_from = holders::pays_from(register, holder, now)?;
         let guardian = match guardians::of(register, holder)? {
             Some(link) => {
                 let guardian = holders::one(register, &link.guardian)?;
@@ -87,7 +90,7 @@ pub(super) async fn left_today(app: &Service, me: &Customer) -> Result<Vec<Left>
     let Some((ward, most)) = me.holder.as_ref().map(|holder| holder.id).zip(most) else {
         return Ok(Vec::new());
     };
-    let today = app.desk.rules.zone.day(now());
+    let today = app.desk.rules.zone.day(app.clock.now());
     let currencies: BTreeSet<Currency> = me.accounts.iter().map(|(_, row)| row.currency).collect();
     let mut left = Vec::with_capacity(currencies.len());
     for currency in currencies {
@@ -173,7 +176,9 @@ fn tier(me: &Customer, paid: &Transfer) -> Result<(), Problem> {
 }
 
 fn newcomer(app: &Service, me: &Customer) -> Result<(), Problem> {
-    let Some(from) = me.bounds.pays_from.filter(|from| *from > now()) else { return Ok(()) };
+    let Some(from) = me.bounds.pays_from.filter(|from| *from > app.clock.now()) else {
+        return Ok(());
+    };
     let zone = &app.desk.rules.zone;
     let (day, time) = (zone.day(from), zone.time(from));
     let detail = format!(
@@ -205,7 +210,7 @@ async fn guardian(app: &Service, me: &Customer, paid: &Transfer) -> Result<(), P
         // What is not paid does not count for the day.
         return Err(no_funds());
     }
-    let (most, today) = (allowance.day_max.map(minor), app.desk.rules.zone.day(now()));
+    let (most, today) = (allowance.day_max.map(minor), app.desk.rules.zone.day(app.clock.now()));
     // The books have what was paid today while nobody counted.
     let earlier = match most {
         Some(_) => earlier(app, me, holder.id, (today, currency)).await?,

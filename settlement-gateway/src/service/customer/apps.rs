@@ -8,7 +8,6 @@ pub(crate) mod tokens;
 
 use super::key::Kind;
 use super::{COMMANDS, Call, Customer, Me, allowed, read};
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::apps::{self, Dated, Profile, TOKENS, Token};
 use crate::register::holders;
@@ -36,6 +35,8 @@ const WAIT: u64 = 30 * DAY;
 /// What an app's customer has. It is the first account.
 #[derive(Debug)]
 pub(crate) struct Purse {
+    /// When it was read.
+    now: u64,
     pub(crate) account: CustomerId,
     pub(crate) currency: Currency,
     profile: Profile,
@@ -72,13 +73,14 @@ impl Purse {
             profile,
             tokens,
             most,
+            now: app.clock.now(),
             cover: Cover::of(app, account, currency).await?,
         })
     }
 
     /// Tokens that were reported as spent and wait for their payees, with those sums.
     pub(crate) fn waiting(&self) -> impl Iterator<Item = (&Token, u64)> {
-        tokens::waiting(&self.tokens)
+        tokens::waiting(&self.tokens, self.now)
     }
 
     /// All of that.
@@ -98,7 +100,7 @@ impl Purse {
 
     /// What was paid offline since the last tokens were issued, for a day.
     pub(crate) fn used(&self) -> u64 {
-        self.profile.used.at(now())
+        self.profile.used.at(self.now)
     }
 
     /// The limit: what the score allows, and no more than there is.
@@ -129,9 +131,11 @@ pub(crate) async fn limit(app: &Service, me: &Customer) -> Result<(u64, Risk), P
     let (purse, risk) = (Purse::of(app, me).await?, score(app, me).await?);
     let (before, account) = (purse.profile.told, purse.account);
     // Phones ask all the time, and this is written once a day.
-    let told =
-        Dated { minor: risk.allowed_minor.min(purse.most), until: now() + DAY + LIFE + GRACE };
-    if told.minor > before.at(now())
+    let told = Dated {
+        minor: risk.allowed_minor.min(purse.most),
+        until: app.clock.now() + DAY + LIFE + GRACE,
+    };
+    if told.minor > before.at(app.clock.now())
         || told.minor == before.minor && told.until > before.until + DAY
     {
         app.registered(move |register| apps::change(register, &account, |it| it.told = told))
@@ -227,11 +231,14 @@ pub(crate) fn may_pass(refused: &Problem) -> bool {
 
 /// The owner of an open account, for a payment that this one has signed or was issued a token for.
 async fn owner(app: &Service, account: CustomerId) -> Result<Option<Me>, Problem> {
-    app.registered(move |register| {
+    app.registered_at(move |register, now| {
         let holder = holders::holder_of(register, &account)?;
         // Shops still bring what was paid before the bank has ended a login.
-        let owner =
-            read(register, holder.map_or_else(|| format!("account:{account}"), |it| it.key()))?;
+        let owner = read(
+            register,
+            holder.map_or_else(|| format!("account:{account}"), |it| it.key()),
+            now,
+        )?;
         Ok(owner.filter(|it| it.has(&account)).map(Arc::new))
     })
     .await
@@ -243,9 +250,10 @@ async fn turn(app: &Service, account: CustomerId) -> MutexGuard<'_, ()> {
 
 /// Notes that so much was paid offline.
 async fn count(app: &Service, account: CustomerId, minor: u64) -> Result<(), Problem> {
+    let now = app.clock.now();
     let add = move |it: &mut Profile| {
-        let until = Some(it.used.until).filter(|until| now() < *until).unwrap_or(now() + LIFE);
-        it.used = Dated { minor: it.used.at(now()).saturating_add(minor), until };
+        let until = Some(it.used.until).filter(|until| now < *until).unwrap_or(now + LIFE);
+        it.used = Dated { minor: it.used.at(now).saturating_add(minor), until };
         it.offline_minor = it.offline_minor.saturating_add(minor);
     };
     app.registered(move |register| apps::change(register, &account, add)).await

@@ -3,7 +3,6 @@
 
 use super::Who::Anybody;
 use super::{Call, Command};
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::details::note_own;
 use crate::service::command::{act, change, read};
@@ -53,7 +52,7 @@ async fn set(
     for (what, was, is) in [("email", was.email, &is.email), ("address", was.address, &is.address)]
     {
         if was != *is {
-            let change = OwnChange { at: now(), what: what.to_owned(), was };
+            let change = OwnChange { at: app.clock.now(), what: what.to_owned(), was };
             app.registered(move |register| note_own(register, &account, &change)).await?;
         }
     }

@@ -1,7 +1,6 @@
 //! Logging in by a password, at whichever door.
 
 use super::{Me, logged_in};
-use crate::clock::now;
 use crate::passwords;
 use crate::problem::Problem;
 use crate::register::holders::{self, Holder, Phone, State as Standing};
@@ -25,7 +24,7 @@ pub(crate) async fn by_password(
     password: String,
 ) -> Result<Holder, Problem> {
     let name = tried(&login);
-    passwords::begin(app, &name, now()).await?;
+    passwords::begin(app, &name, app.clock.now()).await?;
     let known = app.registered(move |register| {
         let holder = match email(&login) {
             Some(email) => details::by_email(register, &email)?,
@@ -59,6 +58,7 @@ pub(crate) async fn begin(
     ends: u64,
 ) -> Result<Me, Problem> {
     let hash = blake3::hash(token.as_bytes());
-    app.registered(move |register| logins::log_in(register, &key, hash, (now(), ends))).await?;
+    app.registered_at(move |register, now| logins::log_in(register, &key, hash, (now, ends)))
+        .await?;
     logged_in(app, Some(token)).await
 }

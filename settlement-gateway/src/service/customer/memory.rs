@@ -2,12 +2,14 @@
 
 use super::Me;
 use super::apps::summary::Totals;
+use crate::clock::Clock;
 use crate::problem::Problem;
 use crate::service::risk::Policy;
 use crate::store::AccountRow;
 use crate::wire::switches::Switch;
-use governor::clock::{Clock, DefaultClock};
-use governor::{DefaultKeyedRateLimiter, Quota, RateLimiter};
+use governor::middleware::NoOpMiddleware;
+use governor::state::keyed::DefaultKeyedStateStore;
+use governor::{Quota, RateLimiter};
 use hundi_journal::account::CustomerId;
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
@@ -31,22 +33,25 @@ const SIGN_UPS_PER_HOUR: NonZeroU32 = NonZeroU32::new(1_000).unwrap();
 /// After so long without a question, an account's sums are counted anew.
 const TOTALS_FRESH: Duration = Duration::from_secs(30 * 86_400);
 
+type Limiter = RateLimiter<String, DefaultKeyedStateStore<String>, Clock, NoOpMiddleware<Instant>>;
+
 /// Answers that are read again and again.
 #[derive(Debug)]
 pub(in crate::service) struct Recent<K, V> {
+    clock: Clock,
     fresh: Duration,
     held: Mutex<BTreeMap<K, (Instant, V)>>,
 }
 
 impl<K: Ord, V: Clone> Recent<K, V> {
-    fn new(fresh: Duration) -> Self {
-        Self { fresh, held: Mutex::default() }
+    fn new(fresh: Duration, clock: &Clock) -> Self {
+        Self { clock: clock.clone(), fresh, held: Mutex::default() }
     }
 
     pub(in crate::service) fn get(&self, key: &K) -> Option<V> {
         let held = self.held.lock().unwrap_or_else(PoisonError::into_inner);
         held.get(key)
-            .filter(|(since, _)| since.elapsed() < self.fresh)
+            .filter(|(since, _)| self.clock.instant() - *since < self.fresh)
             .map(|(_, value)| value.clone())
     }
 
@@ -56,7 +61,7 @@ impl<K: Ord, V: Clone> Recent<K, V> {
             // All of it is asked for again soon enough.
             held.clear();
         }
-        held.insert(key, (Instant::now(), value));
+        held.insert(key, (self.clock.instant(), value));
     }
 }
 
@@ -83,10 +88,10 @@ pub(crate) struct Counter {
     pub(super) naming: tokio::sync::Mutex<()>,
     /// How far the sums of accounts are counted.
     pub(super) totals: Recent<CustomerId, Totals>,
-    sign_ups: DefaultKeyedRateLimiter<String>,
-    refusals: DefaultKeyedRateLimiter<String>,
-    lookups: DefaultKeyedRateLimiter<String>,
-    labels: DefaultKeyedRateLimiter<String>,
+    sign_ups: Limiter,
+    refusals: Limiter,
+    lookups: Limiter,
+    labels: Limiter,
 }
 
 /// A token's hash, as something that can be ordered.
@@ -94,25 +99,26 @@ pub(super) type Hash8 = [u8; 32];
 
 impl Counter {
     /// `is_shared` says whether other gateways have the same register.
-    pub(crate) fn new(is_shared: bool) -> Self {
+    pub(crate) fn new(is_shared: bool, clock: &Clock) -> Self {
+        let limiter = |quota| Limiter::new(quota, Default::default(), clock.clone());
         let fresh = if is_shared { LOGIN_FRESH_SHARED } else { LOGIN_FRESH };
-        let lookups = RateLimiter::keyed(Quota::per_minute(LOOKUPS_PER_MINUTE));
-        let labels = RateLimiter::keyed(Quota::per_minute(LABELS_PER_MINUTE));
-        let (logins, accounts) = (Recent::new(fresh), Recent::new(fresh));
-        let (switches, refused) = (Recent::new(fresh), Recent::new(LOGIN_FRESH));
-        let refusals = RateLimiter::keyed(Quota::per_hour(REFUSALS_PER_HOUR));
+        let lookups = limiter(Quota::per_minute(LOOKUPS_PER_MINUTE));
+        let labels = limiter(Quota::per_minute(LABELS_PER_MINUTE));
+        let (logins, accounts) = (Recent::new(fresh, clock), Recent::new(fresh, clock));
+        let (switches, refused) = (Recent::new(fresh, clock), Recent::new(LOGIN_FRESH, clock));
+        let refusals = limiter(Quota::per_hour(REFUSALS_PER_HOUR));
         Self {
             logins,
             accounts,
-            customers: Recent::new(LOGIN_FRESH),
+            customers: Recent::new(LOGIN_FRESH, clock),
             switches,
-            policy: Recent::new(fresh),
+            policy: Recent::new(fresh, clock),
             refused,
             vouchers: tokio::sync::Mutex::default(),
             turns: Default::default(),
             naming: tokio::sync::Mutex::default(),
-            totals: Recent::new(TOTALS_FRESH),
-            sign_ups: RateLimiter::keyed(Quota::per_hour(SIGN_UPS_PER_HOUR)),
+            totals: Recent::new(TOTALS_FRESH, clock),
+            sign_ups: limiter(Quota::per_hour(SIGN_UPS_PER_HOUR)),
             refusals,
             lookups,
             labels,
@@ -141,11 +147,10 @@ impl Counter {
 }
 
 /// Counts what somebody does, and refuses what is too much.
-fn count(done: &DefaultKeyedRateLimiter<String>, who: &str, detail: &str) -> Result<(), Problem> {
+fn count(done: &Limiter, who: &str, detail: &str) -> Result<(), Problem> {
     if done.len() >= KEPT_MAX {
         done.retain_recent();
     }
-    done.check_key(&who.to_owned()).map_err(|early| {
-        Problem::too_many(detail, early.wait_time_from(DefaultClock::default().now()))
-    })
+    done.check_key(&who.to_owned())
+        .map_err(|early| Problem::too_many(detail, early.wait_time_from(done.clock().instant())))
 }

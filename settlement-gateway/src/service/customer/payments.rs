@@ -32,18 +32,18 @@ async fn payee(Call { app, by: me, at: who, .. }: Call) -> Result<Payee, Problem
     app.counter.looks_up(&me.key)?;
     let own: Vec<Currency> = me.accounts.iter().map(|(_, row)| row.currency).collect();
     let found = payees::payee(&app, &me, &who, &own).await?;
-    match found.asked.as_ref().map(|asked| (asked, sales::sale(asked))) {
+    match found.asked.as_ref().map(|asked| (asked, sales::sale(asked, app.clock.now()))) {
         Some((asked, Some(sale))) => match transfers::read(&app, sale).await {
             Ok(paid) if is_own(&me, &paid.from) => {
                 let (zone, at) = (&app.desk.rules.zone, paid.at);
                 let detail = format!("you have paid this already, at {}", zone.time(at));
                 return Err(Problem::conflict(detail).because("paid-before"));
             }
-            Ok(_) => return Err(sales::sold(asked)),
+            Ok(_) => return Err(sales::sold(asked, app.clock.now())),
             Err(none) if none.is_missing() => sales::check(&app, asked).await?,
             Err(error) => return Err(error),
         },
-        Some((asked, None)) => sales::check_time(asked)?,
+        Some((asked, None)) => sales::check_time(asked, app.clock.now())?,
         None => {}
     }
     let (memo, asked) = (found.memo(), found.asked);
@@ -112,7 +112,7 @@ async fn paid_before(
     body: &Pay,
 ) -> Result<Option<Payment>, Problem> {
     let asked = payees::code(app, &body.to).ok();
-    let sale = asked.as_ref().and_then(sales::sale);
+    let sale = asked.as_ref().and_then(|it| sales::sale(it, app.clock.now()));
     for reference in [key].into_iter().chain(sale) {
         let before = match transfers::read(app, reference).await {
             Err(none) if none.is_missing() => continue,
@@ -160,11 +160,11 @@ async fn pay_now(
     // One sale is paid once, by whichever key. A code on the wall was none when this key paid it, however old it is now.
     let sale = match &named.asked {
         Some(asked) if transfers::made(app, key).await?.is_none() => {
-            let sale = sales::sale(asked);
+            let sale = sales::sale(asked, app.clock.now());
             match sale {
                 Some(sale) if transfers::made(app, sale).await?.is_some() => {}
                 Some(_) => sales::check(app, asked).await?,
-                None => sales::check_time(asked)?,
+                None => sales::check_time(asked, app.clock.now())?,
             }
             sale
         }
@@ -198,7 +198,9 @@ async fn pay_now(
     }
     let done = transfer(app, me, &paid).await;
     done.map_err(|refused| match &named.asked {
-        Some(asked) if sale.is_some() && refused.is_because("key-used") => sales::sold(asked),
+        Some(asked) if sale.is_some() && refused.is_because("key-used") => {
+            sales::sold(asked, app.clock.now())
+        }
         _ => refused,
     })
 }

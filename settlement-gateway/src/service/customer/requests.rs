@@ -4,14 +4,12 @@ use super::Who::Anybody;
 use super::key::Kind;
 use super::payments::{check_open, entries, is_own, is_shop};
 use super::{Call, Command, Customer, open_account, payees, shares};
-use crate::clock::now;
 use crate::problem::{Body, Problem, Said};
 use crate::register::Register;
 use crate::register::counter::{self, Request as Held};
 use crate::register::feed::Notice;
 use crate::service::cash::memo;
 use crate::service::command::{act, change, find, read};
-use crate::service::deeds::micros;
 use crate::service::money::{Transfer, key_used, transfer};
 use crate::service::risk::screen::Terms;
 use crate::service::{Service, parse, switches, transfers};
@@ -86,7 +84,7 @@ async fn ask_now(
         let detail = "this is your own account: ask somebody else";
         return Err(Problem::input(detail).because("same-account"));
     }
-    let made = now();
+    let made = app.clock.now();
     let request = Held {
         id,
         payee: *payee,
@@ -165,7 +163,8 @@ pub(crate) async fn waiting(app: &Service, account: CustomerId) -> Result<Reques
     let mut requests = shares::open_shares(app, account).await?;
     requests.retain(|it| it.state == Answered::Open);
     for request in app.registered(found).await? {
-        if request.payer == account && request.state == "open" && request.expires > now() {
+        if request.payer == account && request.state == "open" && request.expires > app.clock.now()
+        {
             requests.push(as_seen(app, request, true).await?);
         }
     }
@@ -186,7 +185,7 @@ async fn as_seen(app: &Service, request: Held, incoming: bool) -> Result<Request
         "paid" => Answered::Paid,
         "declined" => Answered::Declined,
         "withdrawn" => Answered::Withdrawn,
-        _ if request.expires <= now() => Answered::Expired,
+        _ if request.expires <= app.clock.now() => Answered::Expired,
         _ => Answered::Open,
     };
     // Whoever can pay it wants to know.
@@ -321,7 +320,7 @@ pub(super) fn notice(app: &Service, id: [u8; 16], sides: &[CustomerId], word: &s
         kind: format!("request.{word}"),
         id: CustomerId(id).to_string(),
         accounts: sides.iter().map(CustomerId::to_string).collect(),
-        made: micros(),
+        made: app.clock.micros(),
         after: app.monitor.events(),
     }
 }

@@ -5,7 +5,6 @@ use super::Who::Anybody;
 use super::payments::{check_open, entries, is_own, is_shop};
 use super::requests::{expires, notice, over};
 use super::{Call, Command, Customer, payees};
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::holds::{self, Hold, Share};
 use crate::service::command::{act, change, read};
@@ -96,7 +95,11 @@ async fn draft(
     switches::check(app, *by, Way::Shares).await?;
     app.counter.looks_up(&me.key)?;
     let named = payees::payee(app, me, &body.to, &[own.currency]).await?;
-    if named.asked.as_ref().is_some_and(|it| sales::sale(it).is_some() || it.amount.is_some()) {
+    if named
+        .asked
+        .as_ref()
+        .is_some_and(|it| sales::sale(it, app.clock.now()).is_some() || it.amount.is_some())
+    {
         // Its shop would not know that it was paid, and somebody might pay it once more.
         let detail =
             "this code is for one payment by one person: name the shop by its code for the wall";
@@ -113,7 +116,7 @@ async fn draft(
         let detail = "nobody but the payee has a share: there is nothing to collect";
         return Err(Problem::input(detail).because("no-shares"));
     }
-    let (made, currency) = (now(), row.currency.code());
+    let (made, currency) = (app.clock.now(), row.currency.code());
     let until = expires(made, body.expires_s);
     Ok(Hold {
         reference,

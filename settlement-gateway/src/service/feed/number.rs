@@ -5,7 +5,6 @@ use super::told::Books;
 use crate::problem::Problem;
 use crate::register::Register;
 use crate::register::feed::{self, Head, Notice, Step};
-use crate::service::deeds::micros;
 use crate::service::{Service, blocking, random};
 use crate::store::{JournalStore, StoreError};
 use std::sync::Arc;
@@ -34,7 +33,7 @@ pub(super) async fn all(app: &Service) -> Result<(Cursor, Arc<Books>), Problem> 
     let head = loop {
         let (journal, register) = (Arc::clone(&app.journal), Arc::clone(&app.register));
         let (books, [a, b, c, d, ..]) = (Arc::clone(&books), random()?);
-        let turn = Turn { known, now: micros(), by: u32::from_be_bytes([a, b, c, d]) };
+        let turn = Turn { known, now: app.clock.micros(), by: u32::from_be_bytes([a, b, c, d]) };
         if let Some(head) = blocking(move || step(&*journal, &*register, &books, turn)).await?? {
             break head;
         }

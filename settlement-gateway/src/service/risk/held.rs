@@ -1,14 +1,12 @@
 //! Payments that wait for a review. Such a payment goes to a pot ([`hundi_journal::hold`]) under its own reference. Its terms name a
 //! share that nobody pays, so every gateway, of whichever release, returns it on its date; only a reviewer passes it on.
 
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::feed::Notice;
 use crate::register::holds::{self, Hold, Share};
 use crate::register::{counter, risk};
 use crate::service::books::held;
 use crate::service::customer::open_account;
-use crate::service::deeds::micros;
 use crate::service::holds::{Found, find, settle};
 use crate::service::money::{Transfer, key_used, no_funds, operate};
 use crate::service::{Service, parse};
@@ -39,7 +37,7 @@ pub(super) async fn open(
     if paid.recalled.is_empty() && money.await? < amount.minor() {
         return Err(no_funds());
     }
-    let (id, made) = (CustomerId(reference).to_string(), now());
+    let (id, made) = (CustomerId(reference).to_string(), app.clock.now());
     let hold = Hold {
         reference,
         attempt: 0,
@@ -129,7 +127,7 @@ pub(super) async fn look(app: &Service, review: Review) -> Result<Option<Review>
     let reference = parse::<CustomerId>(&review.id, "review")?.0;
     let found = settle(app, Pot::new(&reference, 0)).await?;
     if !found.held.has(reference) {
-        if now() >= review.at + PAID_IN_WITHIN {
+        if app.clock.now() >= review.at + PAID_IN_WITHIN {
             app.registered(move |register| risk::forget_held(register, &review.id)).await?;
         }
         return Ok(None);
@@ -144,8 +142,9 @@ pub(super) async fn look(app: &Service, review: Review) -> Result<Option<Review>
     };
     let (kind, id, accounts) =
         (format!("payment.{word}"), review.id.clone(), vec![review.account.clone()]);
-    let notice = Notice { kind, id, accounts, made: micros(), after: app.monitor.events() };
-    let closed = Review { state, closed: Some(now()), ..review };
+    let notice =
+        Notice { kind, id, accounts, made: app.clock.micros(), after: app.monitor.events() };
+    let closed = Review { state, closed: Some(app.clock.now()), ..review };
     let closed = app
         .registered(move |register| risk::keep(register, &closed, Some(&notice)).map(|()| closed))
         .await?;

@@ -1,7 +1,6 @@
 //! What has happened to an account, read from the journal and the register: the last of one account, or all of everybody. Both read an
 //! event in the same way, so a rule that is tried does what it will do.
 
-use crate::clock::now;
 use crate::own;
 use crate::problem::Problem;
 use crate::register::switches::DEVICE_TIER;
@@ -132,7 +131,7 @@ impl Books {
 }
 
 /// An account's devices, the newest first. The books in memory know that one is stopped, and not since when.
-fn devices(bank: &Bank, account: &CustomerId) -> Vec<(PublicKey, Device)> {
+fn devices(bank: &Bank, account: &CustomerId, now: u64) -> Vec<(PublicKey, Device)> {
     let device = |key: &PublicKey| {
         let author = bank.authors().get(key)?;
         // An enrolment has no time but its epoch.
@@ -140,7 +139,7 @@ fn devices(bank: &Bank, account: &CustomerId) -> Vec<(PublicKey, Device)> {
         let epoch = author.grants.get(&Serial::ENROLMENT)?.grant.epoch.saturating_sub(1);
         let enrolled = u64::from(start) + u64::from(epoch) * u64::from(epoch_seconds);
         let granted = author.grants.values().nth(1).map(|it| it.grant.not_before.into());
-        let since = enrolled.min(granted.unwrap_or_else(now));
+        let since = enrolled.min(granted.unwrap_or(now));
         let contradicted = bank.cases().get(key).map(|case| case.opened);
         // A bearer grant has a key, and is nobody's phone.
         let is_phone =
@@ -184,9 +183,9 @@ pub(super) async fn of(
     currency: Currency,
     seconds: u64,
 ) -> Result<Life, Problem> {
-    let (books, now) = (Books::now(app).await?, now());
+    let (books, now) = (Books::now(app).await?, app.clock.now());
     let (keys, devices): (Vec<_>, Vec<_>) =
-        app.bank.ask(move |bank| devices(bank, &account)).await?.into_iter().unzip();
+        app.bank.ask(move |bank| devices(bank, &account, now)).await?.into_iter().unzip();
     let read = app.stored(move |journal| {
         let own = Topic::Customer(account);
         let since = books.past.since(&books.network, &own, 0, 1).first().map_or(now, |it| it.at);
@@ -257,8 +256,9 @@ pub(super) async fn of_all(app: &Service, from: u64) -> Result<Vec<Life>, Proble
     {
         let accounts: Vec<_> =
             accounts.iter().map(|(account, row)| (*account, row.currency)).collect();
+        let now = app.clock.now();
         let known = app.bank.ask(move |bank| {
-            accounts.into_iter().map(|it| (it, devices(bank, &it.0))).collect::<Vec<_>>()
+            accounts.into_iter().map(|it| (it, devices(bank, &it.0, now))).collect::<Vec<_>>()
         });
         let life = |(of, devices): ((CustomerId, Currency), Vec<(PublicKey, Device)>)| {
             let dated = |(key, it): (PublicKey, Device)| {

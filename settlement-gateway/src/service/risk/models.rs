@@ -2,7 +2,6 @@
 //! gateway that settles payments never does.
 
 use super::{Policy, history, rules};
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::risk;
 use crate::service::command::{Call, Command, Nothing, change, file, read};
@@ -28,7 +27,7 @@ pub(super) fn commands() -> Vec<Command> {
 }
 
 async fn own_cases(Call { app, .. }: Call, _: Nothing) -> Result<Vec<u8>, Problem> {
-    let (lives, now) = (history::of_all(&app, 0).await?, now());
+    let (lives, now) = (history::of_all(&app, 0).await?, app.clock.now());
     blocking(move || {
         let mut all: Vec<Case> = lives.iter().flat_map(|life| life.cases(now)).collect();
         all.sort_by_key(|it| it.at);
@@ -42,8 +41,8 @@ async fn keep(Call { app, by, .. }: Call, learned: Learned) -> Result<Model, Pro
         return Err(Problem::forbidden("a reviewer keeps models").because("not-allowed"));
     }
     learned.card.check().map_err(Problem::input)?;
-    app.registered(move |register| {
-        risk::keep_model(register, Model { model: 0, at: now(), learned })
+    app.registered_at(move |register, now| {
+        risk::keep_model(register, Model { model: 0, at: now, learned })
     })
     .await
 }
@@ -57,7 +56,8 @@ async fn card(app: &Service, model: u32) -> Result<Card, Problem> {
 
 async fn compare(Call { app, at: model, .. }: Call) -> Result<Comparison, Problem> {
     let card = card(&app, parse(&model, "model's number")?).await?;
-    let (policy, now, tiers) = (Policy::of(&app).await?, now(), app.desk.rules.limit_tiers.clone());
+    let (policy, now, tiers) =
+        (Policy::of(&app).await?, app.clock.now(), app.desk.rules.limit_tiers.clone());
     let lives = history::of_all(&app, now.saturating_sub(MONTH)).await?;
     blocking(move || {
         let with_phones =

@@ -1,7 +1,6 @@
 //! What people look at: held payments, phones' payments that have met a rule, disputes and fraud flags.
 
 use super::{follow, held};
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::{details, risk};
 use crate::service::command::{Call, Command, act, change, find, read};
@@ -151,7 +150,7 @@ async fn mark(call: Call, body: Mark, matter: Matter) -> Result<Review, Problem>
         Some(id) => Some(payment(&app, account, id).await?),
         None => None,
     };
-    let new = Review { payment, note, ..Review::open(id, matter, account, now()) };
+    let new = Review { payment, note, ..Review::open(id, matter, account, app.clock.now()) };
     let kept = app.registered(move |register| {
         // Two calls about one payment are one dispute.
         let is_same = |it: &Review| {
@@ -183,7 +182,7 @@ pub(in crate::service) async fn flag(
 ) -> Result<(), Problem> {
     let new = Review {
         note: Some(note),
-        ..Review::open(CustomerId(id).to_string(), Matter::Flag, account, now())
+        ..Review::open(CustomerId(id).to_string(), Matter::Flag, account, app.clock.now())
     };
     app.registered(move |register| {
         risk::review(register, &new.id)?
@@ -230,7 +229,7 @@ async fn close(Call { app, at: id, .. }: Call, state: State) -> Result<Review, P
         held::decide(&app, &review, state == State::Cleared).await?;
     } else if review.state != state {
         let account = parse(&review.account, "account")?;
-        let closed = Review { state, closed: Some(now()), name: String::new(), ..review };
+        let closed = Review { state, closed: Some(app.clock.now()), name: String::new(), ..review };
         app.registered(move |register| risk::keep(register, &closed, None)).await?;
         refresh(&app, account).await?;
     }

@@ -1,7 +1,6 @@
 //! Setting the rules for payments, and trying one on the last 30 days first.
 
 use super::{Policy, history};
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::risk::{self, Set};
 use crate::service::command::{Call, Command, change, find, read};
@@ -67,7 +66,7 @@ async fn set(Call { app, .. }: Call, body: ChangeRule) -> Result<Told, Problem> 
 
 async fn trial(Call { app, .. }: Call, how: ChangeRule) -> Result<Trial, Problem> {
     let policy = Policy::of(&app).await?;
-    let (rule, from) = (changed(&policy, how)?, now().saturating_sub(MONTH));
+    let (rule, from) = (changed(&policy, how)?, app.clock.now().saturating_sub(MONTH));
     if rule.rule == Kind::Distance {
         let detail = "the bank keeps no payer's place, so distance cannot be tried on the past: switch it on with `hold` and see the reviews";
         return Err(Problem::conflict(detail));

@@ -1,7 +1,6 @@
 //! Whether an online payment passes the bank's rules, waits for a review, or is refused.
 
 use super::{Policy, held, history, minor};
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::{holds, risk};
 use crate::service::customer::Customer;
@@ -77,7 +76,7 @@ pub(in crate::service) async fn screen<'a>(
         let to = hold.map_or(to, |it| CustomerId(it.to));
         Ok((to, terms.place.map(|_| risk::place(register, &to)).transpose()?.flatten()))
     });
-    let ((payee, shop), at) = (payee.await?, now());
+    let ((payee, shop), at) = (payee.await?, app.clock.now());
     let payment = &Payment {
         at,
         minor: amount.minor(),

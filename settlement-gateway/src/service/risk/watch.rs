@@ -4,7 +4,6 @@
 
 use super::history::{self, Books};
 use super::{Policy, held, reviews};
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::risk::{self, Set};
 use crate::service::Service;
@@ -41,11 +40,9 @@ pub(crate) async fn run(app: Arc<Service>) {
 }
 
 async fn returned(app: &Service) -> Result<(), Problem> {
-    let over = app.registered(|register| {
-        let over = risk::OPEN
-            .all(register)?
-            .into_iter()
-            .filter(|it| it.until.is_some_and(|it| it <= now()));
+    let over = app.registered_at(|register, now| {
+        let over =
+            risk::OPEN.all(register)?.into_iter().filter(|it| it.until.is_some_and(|it| it <= now));
         over.filter_map(|it| risk::review(register, &it.id).transpose())
             .collect::<Result<Vec<_>, _>>()
     });
@@ -145,7 +142,7 @@ async fn judge_phones(
         let review = Review {
             payment: Some(payment),
             rules,
-            ..Review::open(id, Matter::Phone, account, now())
+            ..Review::open(id, Matter::Phone, account, app.clock.now())
         };
         app.registered(move |register| risk::keep(register, &review, None)).await?;
     }

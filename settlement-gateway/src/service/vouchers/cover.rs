@@ -1,7 +1,6 @@
 //! The money behind an app's tokens: sheets without a code. So the desk sees and stops it, and it returns by itself.
 
 use super::{paid_for, prepare};
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::apps;
 use crate::register::vouchers::{self, Covering, Sheet};
@@ -35,7 +34,7 @@ impl Cover {
     ) -> Result<Self, Problem> {
         // Money returns a little after its time.
         let all = app
-            .registered(move |register| vouchers::covers(register, &account.0, now() - DAY))
+            .registered_at(move |register, now| vouchers::covers(register, &account.0, now - DAY))
             .await?;
         let read = app.bank.ask(move |bank| {
             let money = |account| held(bank, Account::Customer(account), currency);
@@ -107,7 +106,7 @@ impl Cover {
             currency: self.currency.code(),
             count: 1,
             each_minor: minor,
-            made: now(),
+            made: app.clock.now(),
             until,
             by: None,
             bound_to: None,

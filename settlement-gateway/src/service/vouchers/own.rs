@@ -1,7 +1,6 @@
 //! Vouchers that customers make themselves: few and small. Each is a payment, with all its checks.
 
 use super::{all_told, codes, missing, named, of_person, paid_for, prepare, stop, take, told};
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::vouchers::Sheet;
 use crate::service::command::{self, act, change, read};
@@ -43,7 +42,7 @@ const LISTED_MAX: usize = 50;
 
 async fn make(call: Call, body: MakeVoucher) -> Result<Told, Problem> {
     let (reference, Call { app, by: me, .. }) = (call.number(None)?, call);
-    let (&(from, ref row), made) = (me.account(body.from.as_deref())?, now());
+    let (&(from, ref row), made) = (me.account(body.from.as_deref())?, app.clock.now());
     let [least, most] =
         [SUMS.start(), SUMS.end()].map(|major| major * 10_u64.pow(decimals(row.currency)));
     if !(least..=most).contains(&body.amount_minor) {

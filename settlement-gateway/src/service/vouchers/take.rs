@@ -2,13 +2,11 @@
 
 use super::codes::{self, Short};
 use super::look;
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::feed::Notice;
 use crate::register::vouchers::{self, Again, FATES, Fate, SHORT, Sheet, id};
 use crate::service::command::Call;
 use crate::service::customer::{Me, open_account};
-use crate::service::deeds::micros;
 use crate::service::money::operate;
 use crate::service::risk::reviews::flag;
 use crate::service::{Service, accounts, amount, random, transfers};
@@ -127,7 +125,7 @@ async fn tell_again(
         kind,
         id: number.to_string(),
         accounts,
-        made: micros(),
+        made: app.clock.micros(),
         after: app.monitor.events(),
     };
     app.registered(move |register| vouchers::tell_again(register, paid.0, &again, &notice)).await?;
@@ -185,7 +183,7 @@ pub(crate) async fn claims(
                 let by = HandedIn {
                     account: to.to_string(),
                     name: String::new(),
-                    at: now(),
+                    at: app.clock.now(),
                     device: Some(device.clone()),
                     by: None,
                     signed,
@@ -205,7 +203,7 @@ pub(crate) async fn claims(
     }
     for (account, phone, only) in told {
         let mut all = app.registered(move |register| vouchers::again(register, &account.0)).await?;
-        all.retain(|it| now() < it.until + u64::from(KEPT_SECONDS));
+        all.retain(|it| app.clock.now() < it.until + u64::from(KEPT_SECONDS));
         for Again { sheet, place, until, device } in all.into_iter().take(CLAIMS_MAX) {
             let (number, device) = (Number { sheet, place }, device.and_then(|it| it.parse().ok()));
             answers.extend(
@@ -220,7 +218,7 @@ pub(crate) async fn claims(
 
 /// The voucher of a short code. Each try counts as wrong until it is known to be right, so many at once are no more.
 async fn guessed(app: &Service, typed: Short, who: [String; 2]) -> Result<(Sheet, u16), Problem> {
-    let (hour, mark) = (now() / 3_600, random()?);
+    let (hour, mark) = (app.clock.now() / 3_600, random()?);
     let count = async |who: &String, change| {
         let who = who.clone();
         app.registered(move |register| vouchers::count(register, &who, hour, mark, change)).await
@@ -230,7 +228,7 @@ async fn guessed(app: &Service, typed: Short, who: [String; 2]) -> Result<(Sheet
             "too many wrong short codes: try again in an hour, or have the QR code scanned";
         return Err(Problem::too_many(
             detail,
-            Duration::from_secs((hour + 1) * 3_600 - now().min((hour + 1) * 3_600)),
+            Duration::from_secs((hour + 1) * 3_600 - app.clock.now().min((hour + 1) * 3_600)),
         )
         .because("many-codes"));
     }
@@ -310,7 +308,7 @@ async fn at_bank(
     let by = HandedIn {
         account: to.to_string(),
         name: String::new(),
-        at: now(),
+        at: app.clock.now(),
         device: None,
         by,
         signed: None,

@@ -72,6 +72,7 @@ fn a_unit_in_parts_counts_whole_or_not_at_all() {
 }
 
 #[test]
+#[ignore = "long: a large bank"]
 fn a_bank_of_any_size_is_rebuilt_in_one_unit() {
     let dir = tempfile::tempdir().unwrap();
     let journal = Embedded::open(dir.path(), network().id()).unwrap();

@@ -2,7 +2,7 @@
 
 use super::customer;
 use crate::client::Api;
-use crate::gateway::{Running, audited, balance, init, until};
+use crate::gateway::{Running, audited, balance, init};
 use serde_json::{Value, json};
 
 const ACCEPT: &str = "/v1/requests/{id}/accept";
@@ -59,7 +59,8 @@ async fn a_request_that_has_expired_is_paid_by_nobody() {
             let body = json!({ "from": from, "amount_minor": 700, "expires_s": expires });
             ravi.move_by(key, "/v1/requests", &body).1
         };
-        let (long, short) = (ask("a", 3_600), ask("b", 1));
+        let (long, short) = (ask("a", 3_600), ask("b", 60));
+        crate::gateway::advance(bank, 60);
         assert_eq!(long["expires"].as_u64().unwrap() - long["at"].as_u64().unwrap(), 3_600);
         let state = |all: &Value, request: &Value| {
             let all = all["requests"].as_array().unwrap();
@@ -67,8 +68,8 @@ async fn a_request_that_has_expired_is_paid_by_nobody() {
         };
         // Both of them read it.
         for who in [&asha, &ravi] {
-            let all = until(who, "/v1/requests", |all| state(all, &short) == "expired");
-            assert_eq!(state(&all, &long), "open");
+            let all = who.read("/v1/requests");
+            assert_eq!([&short, &long].map(|it| state(&all, it)), ["expired", "open"]);
         }
         for (who, route) in [(&asha, ACCEPT), (&asha, DECLINE), (&ravi, WITHDRAW)] {
             let (status, over) = answer(who, &short, route);

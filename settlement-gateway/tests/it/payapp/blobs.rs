@@ -180,23 +180,16 @@ async fn the_signature_of_the_payers_phone_counts_until_its_logins_end() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_claim_and_a_login_end_in_their_time() {
     at_bank(|bank| {
-        let (asha, shop) = (bank.user("asha", 100), bank.shop("chai"));
-        let (blob, now) = (asha.blob(&shop, 10.0), crate::risk::now().cast_signed());
+        let (mut asha, mut shop) = (bank.user("asha", 100), bank.shop("chai"));
+        let blob = asha.blob(&shop, 10.0);
         assert!(shop.sync(&blob).starts_with("pending"));
-        let register = rusqlite::Connection::open(&bank.register).unwrap();
-        let later = |days: i64, change: &str| register.execute(change, [days * 86_400]).unwrap();
-        let claims = "UPDATE drawer SET body = json_set(body, '$.sum.until', \
-                      json_extract(body, '$.sum.until') - ?1) WHERE kind = 'app claim'";
-        assert!(later(29, claims) == 1 && shop.sync(&blob).starts_with("pending"));
-        later(1, claims);
+        bank.pass_days(29, [(&mut asha, "asha"), (&mut shop, "chai")]);
+        assert!(shop.sync(&blob).starts_with("pending"));
+        bank.pass_days(1, [(&mut asha, "asha"), (&mut shop, "chai")]);
         assert!(shop.sync(&blob).starts_with("rejected: The payer's phone has not confirmed"));
         assert_eq!(asha.sync(&blob), "accepted: Settled");
 
-        let ends = register.query_row("SELECT max(ends) FROM login", [], |it| it.get::<_, i64>(0));
-        assert!(ends.unwrap() <= now + 86_400);
-        later(1, "UPDATE login SET ends = ends - ?1");
-        // The gateway remembers logins for a minute, or until something about one changes.
-        bank.on(&shop, "pause", &json!({}));
+        crate::gateway::advance(&bank.staff, crate::gateway::DAY);
         asha.refused("/api/auth/me", &Value::Null, 401, "Could not validate credentials");
     })
     .await;

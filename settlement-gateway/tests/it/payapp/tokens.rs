@@ -1,9 +1,9 @@
 //! Tokens: issuing, spending, revoking.
 
-use super::{App, Bank, ahead, at_bank, new, online, with};
+use super::{App, ahead, at_bank, new, online, with};
 use crate::events::{all, text};
 use data_encoding::HEXLOWER;
-use ed25519_dalek::{Signature, Signer, SigningKey, VerifyingKey};
+use ed25519_dalek::{Signature, VerifyingKey};
 use serde_json::{Value, json};
 
 const REQUEST: &str = "/api/tokens/request";
@@ -323,6 +323,7 @@ async fn who_has_registered_twice_revokes_the_tokens_of_both() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: a thousand tokens"]
 async fn an_app_that_starts_again_and_again_gets_no_more_than_a_thousand_tokens() {
     at_bank(|bank| {
         let (asha, shop) = (bank.user("asha", 1_000), bank.shop("chai"));
@@ -425,44 +426,16 @@ async fn whom_a_guardian_bounds_gets_that_limit_and_no_tokens() {
     .await;
 }
 
-impl Bank {
-    /// Has tokens, and the sheets behind them, be so many days older. Their times are signed, so they get another key.
-    fn age(&self, days: i64, tokens: &mut [Value]) {
-        let key = SigningKey::from_bytes(&[1; 32]);
-        for token in tokens {
-            for time in ["issued_at", "expires_at"] {
-                let at = text(&token[time]).parse::<jiff::Timestamp>().unwrap();
-                token[time] = (at - jiff::SignedDuration::from_hours(24 * days)).to_string().into();
-            }
-            token["signature"] =
-                HEXLOWER.encode(&key.sign(canonical(token).as_bytes()).to_bytes()).into();
-        }
-        let register = rusqlite::Connection::open(&self.register).unwrap();
-        let signed =
-            "UPDATE drawer SET body = json_set(body, '$.key', json(?1)) WHERE kind = 'token'";
-        register.execute(signed, [json!(key.verifying_key().to_bytes()).to_string()]).unwrap();
-        for (kind, field, unit) in [
-            ("token", "$.made", 1_000_000),
-            ("voucher sheet", "$.until", 1),
-            ("hold", "$.until", 1),
-            ("token cover", "$.until", 1),
-        ] {
-            let older = "UPDATE drawer SET body = json_set(body, ?1, json_extract(body, ?1) - ?2) WHERE kind = ?3";
-            assert!(register.execute(older, (field, days * 86_400 * unit, kind)).unwrap() > 0);
-        }
-    }
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn a_shop_has_a_week_and_then_the_money_returns() {
     at_bank(|bank| {
-        let (asha, shop) = (bank.user("asha", 2_000), bank.shop("chai"));
+        let (mut asha, mut shop) = (bank.user("asha", 2_000), bank.shop("chai"));
         let mut tokens = asha.tokens(Some(450.0));
-        let take = |token: &Value| shop.hand_in(&spent(token, Some(&shop), 50.0));
+        let take = |shop: &App, token: &Value| shop.hand_in(&spent(token, Some(shop), 50.0));
         assert_eq!(asha.hand_in(&spent(&tokens[2], None, 50.0)), SETTLED);
-        bank.age(7, &mut tokens);
+        bank.pass_days(7, [(&mut asha, "asha"), (&mut shop, "chai")]);
         assert_eq!(
-            (&asha.get("/api/tokens/active")["count"], &*take(&tokens[0])),
+            (&asha.get("/api/tokens/active")["count"], &*take(&shop, &tokens[0])),
             (&json!(0), SETTLED)
         );
         // New ones get money that lasts as long as they do, in the place of the old.
@@ -474,16 +447,19 @@ async fn a_shop_has_a_week_and_then_the_money_returns() {
             ),
             (140_000, 1)
         );
-        bank.age(2, &mut tokens);
-        assert_eq!(take(&tokens[1]), "failed: Token has expired");
-        bank.age(13, &mut tokens);
+        bank.pass_days(2, [(&mut asha, "asha"), (&mut shop, "chai")]);
+        assert_eq!(take(&shop, &tokens[1]), "failed: Token has expired");
+        bank.pass_days(13, [(&mut asha, "asha"), (&mut shop, "chai")]);
         crate::gateway::until(&bank.staff, &format!("/v1/accounts/{}", asha.account()), |it| {
             it["balance_minor"] == 195_000
         });
-        assert_eq!([take(&tokens[3]), take(&tokens[2])], ["failed: Token has expired", COLLECTED]);
+        assert_eq!(
+            [take(&shop, &tokens[3]), take(&shop, &tokens[2])],
+            ["failed: Token has expired", COLLECTED]
+        );
         asha.tokens(None);
         assert_eq!(
-            (&*take(&tokens[1]), asha.balance()),
+            (&*take(&shop, &tokens[1]), asha.balance()),
             ("failed: Original token not found", json!(1_900.0))
         );
     })

@@ -2,7 +2,6 @@
 //! checked one, and nobody logs in or is paid by such a phone number.
 
 use super::Purse;
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::apps::{self, Said};
 use crate::register::holders::{self, Holder, Phone, State};
@@ -75,7 +74,7 @@ pub(crate) async fn sign_up(app: &Service, new: Newcomer) -> Result<Holder, Prob
         name: name.clone(),
         currency: currency.code(),
         tier,
-        since: now(),
+        since: app.clock.now(),
         state: State::Active,
     };
     if !rules.is_sandbox {
@@ -114,9 +113,9 @@ pub(crate) async fn sign_up(app: &Service, new: Newcomer) -> Result<Holder, Prob
         .await?;
     app.bank.handle(opening).await?;
     let waits = u64::from(rules.first_payment_after_h) * 3_600;
-    app.registered(move |register| {
+    app.registered_at(move |register, now| {
         if waits > 0 {
-            holders::wait(register, &id, now() + waits)?;
+            holders::wait(register, &id, now + waits)?;
         }
         apps::sign_up(register, &holder, &known, &hash, is_shop)?;
         // Another gateway may have been first.

@@ -2,7 +2,6 @@
 //! or the signature of its phone.
 
 use super::{Purse, WAIT, arrived, count, may_pass, owner, pay, reference, score, turn};
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::apps::{self, CLAIMS, Claim, Dated, PROMISES, Promised};
 use crate::register::logins;
@@ -51,10 +50,10 @@ pub(crate) async fn add_key(app: &Service, me: &Customer, key: [u8; 32]) -> Resu
         return Err(Problem::input("this is no public key of Ed25519"));
     }
     app.counter.labels(&me.key)?;
-    let (account, who, ends) = (me.account(None)?.0, me.key.clone(), now() + YEAR);
-    app.registered(move |register| {
+    let (account, who, ends) = (me.account(None)?.0, me.key.clone(), app.clock.now() + YEAR);
+    app.registered_at(move |register, now| {
         logins::log_out(register, as_login(&account, &key))?;
-        logins::log_in(register, &who, as_login(&account, &key), (now(), ends))?;
+        logins::log_in(register, &who, as_login(&account, &key), (now, ends))?;
         apps::change(register, &account, |it| {
             it.keys.retain(|it| *it != key);
             it.keys.push(key);
@@ -71,13 +70,13 @@ async fn is_signed(
     payer: CustomerId,
     (text, signature): (String, Signature),
 ) -> Result<Option<bool>, Problem> {
-    app.registered(move |register| {
+    app.registered_at(move |register, now| {
         let signs = |key: &[u8; 32]| {
             VerifyingKey::from_bytes(key)
                 .is_ok_and(|it| it.verify_strict(text.as_bytes(), &signature).is_ok())
         };
         let key = apps::profile(register, &payer)?.keys.into_iter().find(signs);
-        key.map(|it| Ok(logins::logged_in(register, as_login(&payer, &it), now())?.is_some()))
+        key.map(|it| Ok(logins::logged_in(register, as_login(&payer, &it), now)?.is_some()))
             .transpose()
     })
     .await
@@ -202,7 +201,7 @@ async fn pay_now(
     if minor > purse.balance() {
         return Err(no_funds());
     }
-    let told = purse.profile.told.at(now());
+    let told = purse.profile.told.at(app.clock.now());
     if *brought + minor > told {
         let limit = score(app, payer).await?.allowed_minor.max(told);
         let above = format!("more than the offline limit of {}", show(limit, purse.currency));
@@ -230,20 +229,20 @@ async fn claim(
     id: [u8; 32],
     minor: u64,
 ) -> Result<Problem, Problem> {
-    let new = Claim { id, sum: Dated { minor, until: now() + WAIT } };
-    let until = app.registered(move |register| match CLAIMS.get(register, &id)? {
+    let new = Claim { id, sum: Dated { minor, until: app.clock.now() + WAIT } };
+    let until = app.registered_at(move |register, now| match CLAIMS.get(register, &id)? {
         None if CLAIMS.ids(register, &payee.0)?.len() >= CLAIMS_MAX => {
             let over =
-                CLAIMS.about(register, &payee.0)?.into_iter().filter(|it| it.sum.until <= now());
+                CLAIMS.about(register, &payee.0)?.into_iter().filter(|it| it.sum.until <= now);
             register
                 .change(&over.map(|it| CLAIMS.forgetting(&it.id)).collect::<Vec<_>>())
                 .map(|_| u64::MAX)
         }
         None => Ok(CLAIMS.add(register, &id, Some(payee.0), new)?.sum.until),
-        Some(kept) if kept.sum.until <= now() => CLAIMS.forget(register, &id).map(|()| 0),
+        Some(kept) if kept.sum.until <= now => CLAIMS.forget(register, &id).map(|()| 0),
         Some(kept) => Ok(kept.sum.until),
     });
-    Ok(if now() < until.await? {
+    Ok(if app.clock.now() < until.await? {
         Problem::conflict("this is paid when the payer's phone comes online").because("not-yet")
     } else {
         Problem::conflict("the payer's phone has not confirmed this in 30 days: ask the payer")

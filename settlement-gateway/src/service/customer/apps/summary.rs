@@ -1,7 +1,6 @@
 //! What an app shows of an account: its last payments, its sums, and what waits. All payments count, in whichever way they were made.
 
 use super::Purse;
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::apps::CLAIMS;
 use crate::register::{Register, holds, risk, vouchers};
@@ -68,8 +67,10 @@ fn is_cover(register: &dyn Register, sheet: Option<u32>) -> Result<bool, StoreEr
 /// Only what is new, and today, is read from the journal.
 pub(crate) async fn of(app: &Service, purse: &Purse) -> Result<Summary, Problem> {
     let (account, currency, zone) = (purse.account, purse.currency, &app.desk.rules.zone);
-    let (known, morning) =
-        (app.counter.totals.get(&account).unwrap_or_default(), zone.begins(zone.day(now())));
+    let (known, morning) = (
+        app.counter.totals.get(&account).unwrap_or_default(),
+        zone.begins(zone.day(app.clock.now())),
+    );
     let movements = app.bank.ask(move |bank| bank.movements(account, currency)).await?;
     let read = app.stored(move |journal| {
         let period = movements.between(known.at.min(morning), u64::MAX);
@@ -107,7 +108,7 @@ pub(crate) async fn of(app: &Service, purse: &Purse) -> Result<Summary, Problem>
         ever,
         today: moved.iter().filter(|it| it.at >= morning).fold(Totals::default(), Totals::add),
         offline_minor: purse.profile.offline_minor,
-        claimed: claims.iter().map(|it| it.sum.at(now())).filter(|it| *it > 0).collect(),
+        claimed: claims.iter().map(|it| it.sum.at(app.clock.now())).filter(|it| *it > 0).collect(),
         owed: purse.waiting().count(),
         reviews,
     })
@@ -123,7 +124,7 @@ pub(crate) async fn last(
 ) -> Result<Vec<Payment>, Problem> {
     let (mut found, mut before) = (Vec::new(), None);
     loop {
-        let wanted = Wanted::directed(is_out, now().saturating_sub(YEAR), before, PART);
+        let wanted = Wanted::directed(is_out, app.clock.now().saturating_sub(YEAR), before, PART);
         let part = payments::own(app, (purse.account, purse.currency), wanted).await?;
         for payment in part.payments {
             let sheet = payment.voucher;

@@ -2,14 +2,12 @@
 //! spending the old ones. So all of them stay good, and share one [`cover::Cover`]; beyond that they pay as far as the account does.
 
 use super::{GRACE, LIFE, Purse, WAIT, arrived, count, gets_limit, owner, pay, turn};
-use crate::clock::now;
 use crate::problem::Problem;
 use crate::register::apps::{self, Dated, TOKENS, Token};
 use crate::register::feed::Notice;
 use crate::register::vouchers::Sheet;
 use crate::service::customer::allowed::{self, minor};
 use crate::service::customer::{Customer, Me, open_account};
-use crate::service::deeds::micros;
 use crate::service::risk::reviews::flag;
 pub(crate) use crate::service::vouchers::codes::token_key as key;
 use crate::service::vouchers::cover;
@@ -41,15 +39,15 @@ fn end(token: &Token) -> u64 {
 }
 
 /// Those that were reported as spent and wait for their payees, with those sums.
-pub(super) fn waiting(tokens: &[Token]) -> impl Iterator<Item = (&Token, u64)> {
-    let open = tokens.iter().filter(|it| !it.is_taken && now() < end(it));
+pub(super) fn waiting(tokens: &[Token], now: u64) -> impl Iterator<Item = (&Token, u64)> {
+    let open = tokens.iter().filter(move |it| !it.is_taken && now < end(it));
     open.filter_map(|it| Some((it, it.reported?)))
 }
 
 /// What shops wait for from an account.
 pub(crate) async fn owed(app: &Service, account: CustomerId) -> Result<u64, Problem> {
     let all = app.registered(move |register| TOKENS.about(register, &account.0)).await?;
-    Ok(waiting(&all).map(|(_, minor)| minor).sum())
+    Ok(waiting(&all, app.clock.now()).map(|(_, minor)| minor).sum())
 }
 
 /// The largest first, as far as they reach.
@@ -73,7 +71,7 @@ impl Purse {
             Some(it.made) == last
                 && it.reported.is_none()
                 && !it.is_taken
-                && now() < issued(it) + LIFE
+                && self.now < issued(it) + LIFE
         };
         let mut active: Vec<_> = self.tokens.iter().filter(is_good).collect();
         active.sort_by_key(|it| std::cmp::Reverse(it.minor));
@@ -99,7 +97,8 @@ pub(crate) async fn issue(
     let _turn = turn(app, account).await;
     let purse = Purse::of(app, me).await?;
     let most = wanted.unwrap_or(purse.balance() / 2).min(purse.limit(risk));
-    let (open, over): (Vec<&Token>, Vec<_>) = purse.tokens.iter().partition(|it| now() < end(it));
+    let (open, over): (Vec<&Token>, Vec<_>) =
+        purse.tokens.iter().partition(|it| app.clock.now() < end(it));
     let is_unspent =
         |it: &&&Token| it.reported.is_none() && !it.is_taken && it.made > purse.profile.revoked;
     // A guardian bounds each payment and each day, and a token knows neither.
@@ -111,7 +110,7 @@ pub(crate) async fn issue(
     }
     // Later than whatever was issued or revoked before, by whichever clock.
     let last = purse.tokens.iter().map(|it| it.made).fold(purse.profile.revoked, u64::max);
-    let (made, key) = (micros().max(last + 1), key.verifying_key().to_bytes());
+    let (made, key) = (app.clock.micros().max(last + 1), key.verifying_key().to_bytes());
     let token = |minor| {
         Ok(Token {
             id: random()?,
@@ -147,13 +146,13 @@ async fn set_aside(
     Purse { cover, most, .. }: &Purse,
     needed: u64,
 ) -> Result<(), Problem> {
-    let lasting = cover.lasting(now() + LIFE + GRACE);
+    let lasting = cover.lasting(app.clock.now() + LIFE + GRACE);
     let (lacking, mut ending) = (needed.saturating_sub(lasting).min(*most), cover.left() - lasting);
     if lacking > cover.free {
         cover.release(app, std::mem::take(&mut ending)).await?;
     }
     if lacking > 0 {
-        cover.fill(app, me, lacking, now() + COVER).await?;
+        cover.fill(app, me, lacking, app.clock.now() + COVER).await?;
     }
     cover.release(app, ending).await
 }
@@ -270,7 +269,7 @@ pub(crate) async fn redeem(
     if token.reported.is_none() && token.made <= purse.profile.revoked {
         return Err(refused("token-revoked", "this token was revoked"));
     }
-    if now() >= end(token) {
+    if app.clock.now() >= end(token) {
         return Err(refused("token-late", "this token has ended, and its money has returned"));
     }
     match (spent.payee, token.reported) {
@@ -295,7 +294,7 @@ async fn report(
     let Purse { cover, most, .. } = purse;
     let lacking = (purse.owed() + minor).saturating_sub(cover.left()).min(cover.free).min(*most);
     if lacking > 0
-        && let Err(trouble) = cover.fill(app, payer, lacking, now() + COVER).await
+        && let Err(trouble) = cover.fill(app, payer, lacking, app.clock.now() + COVER).await
         && trouble.is_ours()
     {
         return Err(trouble);
@@ -399,7 +398,7 @@ async fn again(
                 kind: "voucher.again".to_owned(),
                 id: paid.id,
                 accounts,
-                made: micros(),
+                made: app.clock.micros(),
                 after: app.monitor.events(),
             };
             // Each is written to the bank's disk.

@@ -1,0 +1,19 @@
+//! `advance-clock`, and the gateway's time for commands that show what has expired.
+
+use super::Client;
+use hundi_gateway::wire::clock::{AdvanceClock, ClockTime};
+use hundi_gateway::wire::status::Status;
+use hundi_gateway::words::show_moment;
+use hundi_node::command_line::{Failure, Report};
+use std::time::Duration;
+
+pub(super) fn advance(client: &Client, by: Duration) -> Result<Report, Failure> {
+    let now: ClockTime =
+        client.post("/v1/clock/advance", &AdvanceClock { seconds: by.as_secs() })?;
+    Ok(Report::answered(format!("It is now {} in the sandbox.\n", show_moment(now.time)), &now))
+}
+
+/// The gateway's time in Unix seconds. In a sandbox it may be ahead of this machine's.
+pub(super) fn now(client: &Client) -> Result<u64, Failure> {
+    Ok(client.get::<Status>("/v1/status")?.time)
+}
