@@ -1,9 +1,8 @@
 //! HTTP that goes on when nobody looks after it: connections are bounded in number, and in how long they say nothing.
 
 use axum::Router;
-use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
-use hyper_util::server::conn::auto::Builder;
-use hyper_util::server::graceful::GracefulShutdown;
+use hyper::server::conn::http1::Builder;
+use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use rustix::net::sockopt::set_tcp_user_timeout;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -13,7 +12,7 @@ use std::pin::pin;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 use tokio::net::TcpListener;
-use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::sync::{Semaphore, SemaphorePermit, watch};
 
 /// After so long without a whole request, or while an answer is not read, a connection is closed: whoever comes back
 /// makes another one.
@@ -82,9 +81,10 @@ async fn serve_within(
 ) -> io::Result<()> {
     let places = usize::try_from(open_files() / CONNECTIONS_PART).unwrap_or(usize::MAX);
     let places = Arc::new(Semaphore::new(places.min(Semaphore::MAX_PERMITS)));
-    let mut builder = Builder::new(TokioExecutor::new()).http1_only();
-    builder.http1().timer(TokioTimer::new()).header_read_timeout(idle);
-    let inside = GracefulShutdown::new();
+    let mut builder = Builder::new();
+    builder.timer(TokioTimer::new()).header_read_timeout(idle);
+    // Each open connection holds a receiver. Dropping the sender, when this future is cancelled, ends them too.
+    let stopping = watch::Sender::new(());
     let unread_ms = u32::try_from(idle.as_millis()).unwrap_or(u32::MAX);
     let mut end = pin!(end);
     loop {
@@ -111,16 +111,21 @@ async fn serve_within(
         // The system says so when nobody takes what was written.
         let _longer = set_tcp_user_timeout(&stream, unread_ms);
         let service = TowerToHyperService::new(router.clone());
-        let connection = builder.serve_connection_with_upgrades(TokioIo::new(stream), service);
-        let connection = inside.watch(connection.into_owned());
+        let connection = builder.serve_connection(TokioIo::new(stream), service).with_upgrades();
+        let mut stop = stopping.subscribe();
         tokio::spawn(async move {
-            let _place = place;
-            // Whoever breaks off has said so to nobody but itself.
+            let (_place, mut connection) = (place, pin!(connection));
+            // An error means that the client has broken off.
+            tokio::select! {
+                _ = connection.as_mut() => return,
+                _ = stop.changed() => connection.as_mut().graceful_shutdown(),
+            }
             drop(connection.await);
         });
     }
     drop(listener);
-    inside.shutdown().await;
+    stopping.send_replace(());
+    stopping.closed().await;
     Ok(())
 }
 

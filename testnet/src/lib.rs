@@ -17,6 +17,7 @@ pub mod browser;
 pub mod camera;
 pub mod chaos;
 pub mod counter;
+pub mod heap;
 pub mod power_cut;
 pub mod road;
 pub mod sim;

@@ -10,6 +10,7 @@ use hundi_testnet::bench::village::VillageArgs;
 use hundi_testnet::bench::{self, Case, OutputArgs};
 use hundi_testnet::ble;
 use hundi_testnet::chaos::{self, Until};
+use hundi_testnet::heap::PeakAlloc;
 use hundi_testnet::power_cut::writer::{Hold, WriterOptions, write_until_stopped};
 use hundi_testnet::power_cut::{self, StoreKind};
 use hundi_testnet::sim::command::{SimArgs, SimError, follow, sim};
@@ -21,8 +22,6 @@ use hundi_town::command::{
     self as watched, EXIT_INTERRUPTED, EXIT_LACKS, EXIT_NOT_HELD, EXIT_USAGE, finish, lacks,
     listen_for_interrupts,
 };
-use mimalloc as _;
-use peak_alloc::PeakAlloc;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;

@@ -8,17 +8,16 @@
 
 use crate::id::{Hash, NetworkId, hash_in};
 use alloc::boxed::Box;
-use alloc::vec::Vec;
 
 const LANES: usize = 1024;
 
-/// The wide sum of a set of elements.
+/// The wide sum of a set of elements. Lanes are stored little-endian, as they are hashed.
 #[derive(Clone, PartialEq, Eq)]
-pub struct Accumulator(Box<[u16; LANES]>);
+pub struct Accumulator(Box<[[u8; 2]; LANES]>);
 
 impl Default for Accumulator {
     fn default() -> Self {
-        Self(Box::new([0; LANES]))
+        Self(Box::new([[0; 2]; LANES]))
     }
 }
 
@@ -49,22 +48,18 @@ impl Accumulator {
             .finalize_xof()
             .fill(&mut bytes);
         for (lane, pair) in self.0.iter_mut().zip(bytes.as_chunks::<2>().0) {
-            *lane = with(*lane, u16::from_le_bytes(*pair));
+            *lane = with(u16::from_le_bytes(*lane), u16::from_le_bytes(*pair)).to_le_bytes();
         }
-    }
-
-    fn bytes(&self) -> Vec<u8> {
-        self.0.iter().flat_map(|lane| lane.to_le_bytes()).collect()
     }
 
     /// 32 bytes that name the set.
     pub fn digest(&self, network: &NetworkId) -> Hash {
-        hash_in("hundi v1 accumulator digest", network, &[&self.bytes()])
+        hash_in("hundi v1 accumulator digest", network, &[self.0.as_flattened()])
     }
 
     /// 8 bytes that name the set under a key.
     pub fn fingerprint(&self, key: &[u8; 32]) -> [u8; 8] {
-        let hash = blake3::keyed_hash(key, &self.bytes());
+        let hash = blake3::keyed_hash(key, self.0.as_flattened());
         core::array::from_fn(|at| hash.as_bytes()[at])
     }
 }
@@ -72,6 +67,7 @@ impl Accumulator {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use alloc::vec::Vec;
 
     #[test]
     fn order_does_not_matter_and_removal_undoes() {

@@ -3,9 +3,9 @@
 //! Memory is what the program's counting allocator sees while a side works; it is 0 in a program
 //! that has none (`main.rs` of this crate has one).
 
+use crate::heap::PeakAlloc;
 use hundi_ledger::id::{Hash, Signature};
 use hundi_ledger::sign::{SecretKey, verify};
-use peak_alloc::PeakAlloc;
 use rustix::time::{ClockId, clock_gettime};
 
 /// Bytes of the length before every message on the link.

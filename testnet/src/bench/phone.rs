@@ -58,7 +58,7 @@ pub fn run() -> Result<Report> {
     let sizes = [("core_kb", core), ("page_kb", page), ("groups_kb", groups), ("group_kb", group)];
     figures.extend(sizes.map(|(name, kb)| (name.to_owned(), kb)));
     let counter = Counter::open()?;
-    let driver = Driver::start()?;
+    let driver = Driver::start()?.full();
     let ravi = counter.welcome(&driver, "Ravi's Tea", false)?;
     let asha = counter.welcome(&driver, "Asha", false)?;
     // All boxes have one port: this one has an address of its own.

@@ -7,6 +7,7 @@ pub use facts::Row;
 
 use super::OutputArgs;
 use super::measure::verifications_per_s;
+use crate::heap::PeakAlloc;
 use crate::sim;
 use crate::sim::adversary::Kind as Adversary;
 use crate::sim::fault::Kind as Fault;
@@ -17,7 +18,6 @@ use crate::town::report::Report;
 use anyhow::Result;
 use clap::Args;
 use facts::Facts;
-use peak_alloc::PeakAlloc;
 use serde_json::{Map, json};
 use std::time::Instant;
 

@@ -3,6 +3,7 @@
 //! dropped, so that the figures are the bank's and not a mesh node's.
 
 use super::world::{World, secrets};
+use crate::heap::PeakAlloc;
 use anyhow::{Context, Result};
 use hundi_gateway::audit::audit;
 use hundi_gateway::bank::handle::BankHandle;
@@ -12,7 +13,6 @@ use hundi_gateway::store::JournalStore;
 use hundi_gateway::store::embedded::Embedded;
 use hundi_ledger::id::{Hash, NetworkId};
 use hundi_people::BANK;
-use peak_alloc::PeakAlloc;
 use rustix::fs::syncfs;
 use std::cell::Cell;
 use std::fs::File;

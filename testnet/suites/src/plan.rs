@@ -1,0 +1,97 @@
+//! Chooses the tests and checks of a run: some suites, or one shard of the slow ones.
+
+use crate::inventory::Test;
+use crate::suite::{CHECKS, Check, LINT, QUICK};
+use std::collections::BTreeSet;
+
+/// Shards of slow tests. Raise it when a shard takes too long for CI.
+const TEST_SHARDS: usize = 7;
+
+/// What to run.
+#[derive(Debug)]
+pub(crate) struct Plan {
+    pub(crate) tests: Vec<Test>,
+    pub(crate) checks: Vec<&'static Check>,
+}
+
+fn is_slow(suite: &str) -> bool {
+    ![QUICK, LINT].contains(&suite)
+}
+
+fn slow_checks() -> impl Iterator<Item = &'static Check> {
+    CHECKS.iter().filter(|it| is_slow(it.suite))
+}
+
+/// Each slow check takes minutes, and so is a shard of its own.
+pub(crate) fn shards() -> usize {
+    TEST_SHARDS + slow_checks().count()
+}
+
+/// The shard of a commit, from 1.
+pub(crate) fn shard_of(commit: &str) -> usize {
+    commit.get(..7).and_then(|it| usize::from_str_radix(it, 16).ok()).unwrap_or(0) % shards() + 1
+}
+
+impl Plan {
+    pub(crate) fn of_suites(all: &[Test], suites: &[&str]) -> Self {
+        Self {
+            tests: all.iter().filter(|it| suites.contains(&it.suite)).cloned().collect(),
+            checks: CHECKS.iter().filter(|it| suites.contains(&it.suite)).collect(),
+        }
+    }
+
+    /// The lints and one shard. Slow tests are dealt out in turn, so that each of their shards has a part of every large suite.
+    pub(crate) fn of_shard(all: &[Test], shard: usize) -> Self {
+        let mut plan = Self::of_suites(all, &[LINT]);
+        if shard <= TEST_SHARDS {
+            let mut slow: Vec<_> = all.iter().filter(|it| is_slow(it.suite)).collect();
+            slow.sort_by_key(|it| it.suite);
+            plan.tests.extend(slow.into_iter().skip(shard - 1).step_by(TEST_SHARDS).cloned());
+        } else {
+            plan.checks.extend(slow_checks().nth(shard - TEST_SHARDS - 1));
+        }
+        plan
+    }
+
+    pub(crate) fn needs(&self) -> BTreeSet<&'static str> {
+        let of_tests = self.tests.iter().flat_map(|it| &it.needs);
+        of_tests.chain(self.checks.iter().flat_map(|it| it.needs)).copied().collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::inventory::Binary;
+    use crate::suite::SUITES;
+    use std::rc::Rc;
+
+    #[test]
+    fn the_quick_suite_and_the_shards_run_everything_once() {
+        let binary = Rc::new(Binary { id: "a".into(), path: "a".into(), package_dir: ".".into() });
+        let suites = SUITES.iter().map(|it| it.0).filter(|it| *it != LINT).cycle();
+        let test = |(number, suite): (usize, _)| Test {
+            binary: Rc::clone(&binary),
+            name: number.to_string(),
+            suite,
+            needs: Vec::new(),
+        };
+        let all: Vec<_> = suites.enumerate().take(100).map(test).collect();
+        let mut plans: Vec<_> = (1..=shards()).map(|shard| Plan::of_shard(&all, shard)).collect();
+        plans.push(Plan::of_suites(&all, &[QUICK]));
+        for test in &all {
+            let runs = plans.iter().flat_map(|it| &it.tests).filter(|it| it.name == test.name);
+            assert_eq!(runs.count(), 1, "{test:?}");
+        }
+        for check in CHECKS {
+            let runs = plans.iter().flat_map(|it| &it.checks).filter(|it| it.name == check.name);
+            assert_eq!(runs.count(), if check.suite == LINT { shards() } else { 1 }, "{check:?}");
+        }
+    }
+
+    #[test]
+    fn commits_reach_every_shard() {
+        let reached: BTreeSet<_> = (0..64).map(|it| shard_of(&format!("{it:07x}abc"))).collect();
+        assert!(reached.into_iter().eq(1..=shards()));
+    }
+}

@@ -1,0 +1,123 @@
+//! The suites, the checks that are commands and not test functions, and how a test declares its suite.
+
+use crate::need;
+use anyhow::{Context, Result};
+
+/// The README's command. A test without `#[ignore]` is in it.
+pub(crate) const QUICK: &str = "quick";
+/// Runs in every shard.
+pub(crate) const LINT: &str = "lint";
+/// The gateway's quick API tests again, with journal and register in PostgreSQL.
+pub(crate) const POSTGRES_API: &str = "postgres-api";
+
+/// Each suite's name and contents.
+pub(crate) const SUITES: &[(&str, &str)] = &[
+    (QUICK, "every feature through its API, browser journeys, the demo"),
+    (LINT, "formatting, Clippy, licences, no_std, script linters"),
+    ("long", "simulations, models, property tests and benchmarks"),
+    ("browser", "all other browser tests"),
+    ("postgres", "the PostgreSQL store, and gateways that share one"),
+    (POSTGRES_API, "the gateway's API tests again, on PostgreSQL"),
+    ("power-cuts", "power cuts and full disks"),
+    ("hsm", "keys in SoftHSM"),
+    ("brokers", "events through RabbitMQ and NATS"),
+    ("packages", "the Debian packages"),
+    ("api-fuzzing", "random requests from the OpenAPI files"),
+    ("seeds", "new simulator seeds, drawn from the commit"),
+    ("bluetooth", "payments over BlueZ in an emulated machine"),
+    ("doc", "rustdoc and doc tests"),
+    ("traces", "the gateway with its feature otel"),
+];
+
+/// A shell command that must succeed. It runs at the repository's root, with `PROGRAMS`, `TOOLS` and `COMMIT` set.
+#[derive(Debug)]
+pub(crate) struct Check {
+    pub(crate) name: &'static str,
+    pub(crate) suite: &'static str,
+    pub(crate) needs: &'static [&'static str],
+    pub(crate) script: &'static str,
+}
+
+const fn check(
+    suite: &'static str,
+    name: &'static str,
+    needs: &'static [&'static str],
+    script: &'static str,
+) -> Check {
+    Check { name, suite, needs, script }
+}
+
+/// In the order in which they run. `traces` is last because it leaves a gateway built with its feature.
+#[rustfmt::skip]
+pub(crate) static CHECKS: &[Check] = &[
+    check(QUICK, "demo", &[], r#""$PROGRAMS/hundi-testnet" demo"#),
+    check(LINT, "fmt", &["rust-linters"], "cargo fmt --all --check"),
+    check(LINT, "deny", &["rust-linters"], r#""$TOOLS/cargo-deny/bin/cargo-deny" --log-level error check bans licenses sources"#),
+    check(LINT, "no_std", &["rust-linters"], "cargo check -p hundi-ledger -p hundi-engine -p hundi-journal --target x86_64-unknown-none"),
+    check(LINT, "clippy", &["rust-linters"], "cargo clippy --workspace --all-targets -- -D warnings"),
+    check(LINT, "scripts", &["script-linters"], r#"bash testnet/lint/scripts.sh "$TOOLS""#),
+    check("api-fuzzing", "api-fuzzing", &["schemathesis"],
+        r#"PYTHONPATH="$TOOLS/schemathesis" bash testnet/api.sh "$PROGRAMS" "$TOOLS/schemathesis/bin/schemathesis""#),
+    check("seeds", "seeds", &[], r#""$PROGRAMS/hundi-testnet" sim --seed-of "$COMMIT" --runs 60 --jobs "$(nproc)" --json"#),
+    check("bluetooth", "bluetooth", &["guest"], r#"bash testnet/ble/guest.sh foreign-test &&
+        "$PROGRAMS/hundi-testnet" ble --json --payments 2 pay-gatt pay-l2cap refusal strangers-sync foreign-gatt bank-settles"#),
+    check("doc", "doc", &[], r#"RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps && cargo test --workspace --doc"#),
+    check("traces", "traces", &["rust-linters"], r#"set -- --workspace --features hundi-gateway/otel --test traces
+        cargo clippy "$@" -- -D warnings && cargo test "$@""#),
+];
+
+/// The source file whose tests the check `traces` builds and runs.
+pub(crate) const TRACES_SOURCE: &str = "settlement-gateway/tests/it/traces.rs";
+
+pub(crate) fn named(name: &str) -> Result<&'static str> {
+    let names = || SUITES.iter().map(|(name, _)| *name);
+    let all = || names().collect::<Vec<_>>().join(", ");
+    names()
+        .find(|it| *it == name)
+        .with_context(|| format!("no suite is called {name:?}; there are {}", all()))
+}
+
+/// Reads the text of `#[ignore = "…"]`: `SUITE: needs A, B`, or `SUITE: any reason`. Returns the suite and the needs.
+pub(crate) fn declared(text: &str) -> Result<(&'static str, Vec<&'static str>)> {
+    let (suite, rest) = text
+        .split_once(": ")
+        .context(r#"write #[ignore = "SUITE: reason"] or #[ignore = "SUITE: needs A, B"]"#)?;
+    let needs =
+        rest.strip_prefix("needs ").into_iter().flat_map(|list| list.split(", ")).map(|name| {
+            need::named(name)
+                .map(|it| it.name)
+                .with_context(|| format!("testnet/suites/src/need.rs has no {name:?}"))
+        });
+    Ok((named(suite)?, needs.collect::<Result<_>>()?))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_declaration_names_a_suite_and_its_needs() {
+        assert_eq!(declared("long: thousands of sets").unwrap(), ("long", vec![]));
+        assert_eq!(
+            declared("quick: needs chromium, page").unwrap(),
+            (QUICK, vec!["chromium", "page"])
+        );
+    }
+
+    #[test]
+    fn a_declaration_that_would_never_run_is_refused() {
+        for text in
+            ["", "flaky", "later: too slow", "browser: needs firefox", "browser: needs page,axe"]
+        {
+            assert!(declared(text).is_err(), "{text:?}");
+        }
+    }
+
+    #[test]
+    fn checks_name_known_suites_and_needs() {
+        for check in CHECKS {
+            assert!(named(check.suite).is_ok(), "{check:?}");
+            assert!(check.needs.iter().all(|it| need::named(it).is_some()), "{check:?}");
+        }
+    }
+}
