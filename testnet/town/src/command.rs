@@ -6,7 +6,7 @@ use crate::page;
 use crate::table::{self, Table};
 use crate::town::paths;
 use crate::town::postgres::Server;
-use crate::town::process::{check_interrupted, interrupt};
+use crate::town::process::{LOOK_EVERY, check_interrupted, interrupt};
 use crate::town::report::Report;
 use anyhow::Context;
 use clap::{Args, Subcommand};
@@ -37,6 +37,9 @@ pub enum Command {
     Page {
         /// The folder; `page` beside the programs when not given, where a gateway looks for it.
         dir: Option<PathBuf>,
+        /// Compile with little optimisation, for tests. The page is too large for real phones.
+        #[arg(long)]
+        quick: bool,
     },
     /// Run a command beside a PostgreSQL server to throw away, whose socket is in the folder `HUNDI_TEST_POSTGRES`.
     Postgres {
@@ -77,7 +80,7 @@ impl Command {
         }
         match self {
             Self::Try { no_browser } => try_out(!no_browser),
-            Self::Page { dir } => make_page(dir),
+            Self::Page { dir, quick } => make_page(dir, quick),
             Self::Postgres { command } => beside_postgres(&command),
             Self::Demo(args) => demo(args),
         }
@@ -86,9 +89,11 @@ impl Command {
 
 /// The table, until somebody interrupts.
 fn try_out(in_browser: bool) -> ExitCode {
-    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
+    let runtime = hundi_node::runtime::start();
     let served = runtime.context("cannot start the runtime").and_then(|runtime| {
         runtime.block_on(async {
+            // A terminal that is closed must not leave the bank and the devices running.
+            let mut hangup = signal(SignalKind::hangup())?;
             let table = Table::lay().await?;
             println!("The table is laid: {}\nCtrl-C clears it away.", table.url());
             if in_browser {
@@ -96,16 +101,25 @@ fn try_out(in_browser: bool) -> ExitCode {
             }
             tokio::select! {
                 served = table.serve() => served,
-                _ = tokio::signal::ctrl_c() => Ok(()),
+                () = interrupted() => Ok(()),
+                _ = hangup.recv() => Ok(()),
             }
         })
     });
     served.map_or_else(|error| lacks(&error), |()| ExitCode::SUCCESS)
 }
 
-fn make_page(dir: Option<PathBuf>) -> ExitCode {
+/// Completes after SIGINT or SIGTERM, also one that came while the table was laid.
+async fn interrupted() {
+    while check_interrupted().is_ok() {
+        tokio::time::sleep(LOOK_EVERY).await;
+    }
+}
+
+fn make_page(dir: Option<PathBuf>, quick: bool) -> ExitCode {
+    let make = if quick { page::make_quickly } else { page::make };
     let dir = dir.map_or_else(|| paths::page().map_err(anyhow::Error::from), Ok);
-    match dir.and_then(|dir| page::make(&dir).map(|()| dir)) {
+    match dir.and_then(|dir| make(&dir).map(|()| dir)) {
         Ok(dir) => {
             println!("{}", dir.display());
             ExitCode::SUCCESS

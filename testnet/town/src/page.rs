@@ -14,8 +14,6 @@ use std::process::{Command, Stdio};
 
 /// What browsers run.
 pub const TARGET: &str = "wasm32-unknown-unknown";
-/// How much a file is compressed: phones load it once over slow lines.
-const LEVEL: u32 = 9;
 /// Files that are shorter gain nothing.
 const PACKED_BYTES_MIN: usize = 1024;
 
@@ -35,11 +33,23 @@ const RANDOMNESS: &str =
 /// # Errors
 /// When it cannot be compiled or written.
 pub fn make(dir: &Path) -> Result<()> {
+    make_with(dir, "page", Compression::best())
+}
+
+/// Like [`make`], for tests: it compiles in less time, and the page is larger.
+///
+/// # Errors
+/// As for [`make`].
+pub fn make_quickly(dir: &Path) -> Result<()> {
+    make_with(dir, "test-page", Compression::none())
+}
+
+fn make_with(dir: &Path, profile: &str, level: Compression) -> Result<()> {
     let fresh = dir.with_file_name(format!("page-{}", std::process::id()));
     for (package, name) in MODULES {
-        let code = compile(package, &paths::page_build()?)?;
+        let code = compile(package, profile, &paths::page_build()?)?;
         let code = fs::read(&code).with_context(|| format!("cannot read {}", code.display()))?;
-        write(&fresh.join(name), &code)?;
+        write(&fresh.join(name), &code, level)?;
     }
     let files =
         [(&WALLET, ""), (&OWN, ""), (&GROUPS, "groups/")].into_iter().flat_map(|(page, folder)| {
@@ -47,7 +57,7 @@ pub fn make(dir: &Path) -> Result<()> {
         });
     for (name, bytes) in files {
         let script = str::from_utf8(bytes).ok().filter(|_| name.ends_with(".js")).map(bare);
-        write(&fresh.join(name), script.as_ref().map_or(bytes, String::as_bytes))?;
+        write(&fresh.join(name), script.as_ref().map_or(bytes, String::as_bytes), level)?;
     }
     // Whoever looks finds an old page or a new one, whole.
     if dir.exists() {
@@ -72,7 +82,7 @@ fn bare(script: &str) -> String {
     script.lines().map(line).collect()
 }
 
-fn write(path: &Path, bytes: &[u8]) -> Result<()> {
+fn write(path: &Path, bytes: &[u8], level: Compression) -> Result<()> {
     let failed = || format!("cannot write {}", path.display());
     if let Some(folder) = path.parent() {
         fs::create_dir_all(folder).with_context(failed)?;
@@ -82,15 +92,15 @@ fn write(path: &Path, bytes: &[u8]) -> Result<()> {
     if bytes.len() < PACKED_BYTES_MIN || path.ends_with("keeper.js") {
         return Ok(());
     }
-    let mut packer = GzEncoder::new(Vec::new(), Compression::new(LEVEL));
+    let mut packer = GzEncoder::new(Vec::new(), level);
     packer.write_all(bytes)?;
     fs::write(&packed, packer.finish()?).with_context(failed)
 }
 
-fn compile(package: &str, target: &Path) -> Result<PathBuf> {
+fn compile(package: &str, profile: &str, target: &Path) -> Result<PathBuf> {
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let mut command = Command::new(&cargo);
-    command.args(["rustc", "--profile", "page", "--target", TARGET, "--config", RANDOMNESS]);
+    command.args(["rustc", "--profile", profile, "--target", TARGET, "--config", RANDOMNESS]);
     command.args(["--package", package, "--lib"]);
     command
         .arg("--manifest-path")
@@ -105,7 +115,7 @@ fn compile(package: &str, target: &Path) -> Result<PathBuf> {
             "the page is not compiled: see above. `rustup target add {TARGET}` brings what browsers need"
         );
     }
-    let code = target.join(TARGET).join(format!("page/{}.wasm", package.replace('-', "_")));
+    let code = target.join(TARGET).join(format!("{profile}/{}.wasm", package.replace('-', "_")));
     ensure!(code.is_file(), "{} is missing", code.display());
     Ok(code)
 }
