@@ -1,5 +1,5 @@
 //! A real browser: headless Chromium, told what to do as a person would, by its driver's protocol (WebDriver). Needs
-//! `chromedriver` and `chromium`.
+//! `chromedriver` and `chromium`. It uses `chromium-headless-shell` where that is installed, which takes much less CPU time.
 
 use crate::road::Road;
 use crate::town::process::{LOOK_EVERY, pause};
@@ -14,6 +14,8 @@ use std::process::{Child, ChildStdout, Command, Stdio};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Instant;
 
+/// Not Debian's script of that name in `/usr/bin`: the driver would kill only the script, and leave the browser running.
+const HEADLESS_SHELL: &str = "/usr/lib/chromium/chromium-headless-shell";
 /// What the driver says when it listens.
 const LISTENS: &str = "successfully on port ";
 /// A host on this machine that browsers take for another one.
@@ -38,6 +40,8 @@ const HAS_HIT: &str = "const hit = !window.aim; if (!hit) window.aim = null; ret
 pub struct Driver {
     process: Arc<Listening>,
     agent: ureq::Agent,
+    /// Whether it starts the headless shell, and not its default browser.
+    uses_shell: bool,
 }
 
 #[derive(Debug)]
@@ -102,7 +106,13 @@ impl Driver {
     fn of(process: Arc<Listening>) -> Self {
         let config = ureq::Agent::config_builder().http_status_as_error(false).proxy(None);
         let agent = config.timeout_global(Some(PATIENCE)).build().into();
-        Self { process, agent }
+        Self { process, agent, uses_shell: Path::new(HEADLESS_SHELL).is_file() }
+    }
+
+    /// Uses the full browser: the headless shell has no push messages and does not freeze tabs.
+    #[must_use]
+    pub fn full(self) -> Self {
+        Self { uses_shell: false, ..self }
     }
 
     /// Opens a window of that size, in light or dark.
@@ -163,7 +173,10 @@ impl Driver {
         }
         let phone =
             json!({ "deviceMetrics": { "width": width, "height": height, "pixelRatio": 2.0 } });
-        let options = json!({ "args": arguments, "mobileEmulation": phone });
+        let mut options = json!({ "args": arguments, "mobileEmulation": phone });
+        if self.uses_shell {
+            options["binary"] = json!(HEADLESS_SHELL);
+        }
         // A busy machine takes its time over what a test has a page do.
         let timeouts = json!({ "script": PATIENCE.as_millis() });
         let always = json!({ "goog:chromeOptions": options, "timeouts": timeouts });

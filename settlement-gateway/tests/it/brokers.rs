@@ -126,7 +126,7 @@ fn nothing_is_lost(scratch: &Path, url: &str, client: &str, start: impl Fn() -> 
 }
 
 #[test]
-#[ignore = "long: a real broker"]
+#[ignore = "brokers: needs brokers"]
 fn nats_gets_every_event_though_it_is_killed() {
     let (dir, [port]) = (tempfile::tempdir().unwrap(), free_ports());
     let args = ["-a", "127.0.0.1", "-p", &port, "-js", "-sd"];
@@ -135,7 +135,7 @@ fn nats_gets_every_event_though_it_is_killed() {
 }
 
 #[test]
-#[ignore = "long: a real broker"]
+#[ignore = "brokers: needs brokers"]
 fn rabbitmq_gets_every_event_though_it_is_killed() {
     let (dir, [port, of_erlang, of_names]) = (tempfile::tempdir().unwrap(), free_ports());
     let _names =

@@ -93,7 +93,7 @@ impl Scene {
 }
 
 #[test]
-#[ignore = "long: keys in an HSM"]
+#[ignore = "hsm: needs softhsm"]
 fn no_online_secret_is_in_the_directory() {
     let scene = Scene::new();
     assert_eq!(scene.init(&[])["demo"], false);
@@ -128,7 +128,7 @@ fn no_online_secret_is_in_the_directory() {
 }
 
 #[test]
-#[ignore = "long: keys in an HSM"]
+#[ignore = "hsm: needs softhsm"]
 fn keys_rotate_in_an_hsm_with_the_root_elsewhere() {
     let scene = Scene::new();
     let offline = scene.parent.path().join("offline");
@@ -161,7 +161,7 @@ fn keys_rotate_in_an_hsm_with_the_root_elsewhere() {
 }
 
 #[test]
-#[ignore = "long: keys in an HSM"]
+#[ignore = "hsm: needs softhsm"]
 fn an_hsm_that_is_gone_ends_the_gateway_and_loses_nothing() {
     let scene = Scene::new();
     scene.init(&[]);
@@ -209,7 +209,7 @@ fn an_hsm_that_is_gone_ends_the_gateway_and_loses_nothing() {
 }
 
 #[test]
-#[ignore = "long: keys in an HSM"]
+#[ignore = "hsm: needs softhsm"]
 fn an_hsm_that_is_lost_is_replaced() {
     let scene = Scene::new();
     scene.init(&[]);
@@ -235,7 +235,7 @@ fn an_hsm_that_is_lost_is_replaced() {
 }
 
 #[test]
-#[ignore = "long: keys in an HSM"]
+#[ignore = "hsm: needs softhsm"]
 fn the_unit_starts_a_gateway_and_a_key_that_was_changed_stays() {
     let scene = Scene::new();
     scene.init(&[]);

@@ -142,7 +142,10 @@ fn binaries_dir(executable: &Path) -> PathBuf {
 /// If cargo runs this program: has it bring others up to date, in the profile and directory of this executable.
 /// Nothing is compiled when they are; cargo's progress goes to standard error.
 fn bring_up_to_date(programs: &[&str]) -> Result<(), FindError> {
-    let Some(cargo) = std::env::var_os("CARGO") else { return Ok(()) };
+    // The test runner has built them, and nextest would otherwise start Cargo for every test.
+    let cargo =
+        std::env::var_os("CARGO").filter(|_| std::env::var_os("HUNDI_PROGRAMS_BUILT").is_none());
+    let Some(cargo) = cargo else { return Ok(()) };
     let here = std::env::current_exe().map_err(FindError::Here)?;
     let mut building = building(&cargo, &binaries_dir(&here), programs);
     match building.stdin(Stdio::null()).stdout(Stdio::null()).status() {

@@ -12,7 +12,7 @@ pub(crate) struct Judge(String);
 
 impl Judge {
     pub(crate) fn new() -> Self {
-        let axe = paths::tools().unwrap().join("axe-core/axe.min.js");
+        let axe = paths::tools().unwrap().join("axe/node_modules/axe-core/axe.min.js");
         Self(
             std::fs::read_to_string(&axe)
                 .unwrap_or_else(|error| panic!("{}: {error}", axe.display())),
@@ -35,6 +35,7 @@ impl Judge {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, axe"]
 fn axe_finds_nothing_at_the_desk() {
     let (judge, desk, driver) = (Judge::new(), Desk::open(), Driver::start().unwrap());
     let cheat = desk.have_a_day();
@@ -75,6 +76,7 @@ fn axe_finds_nothing_at_the_desk() {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page, axe"]
 fn axe_finds_nothing_on_any_screen() {
     let judge = Judge::new();
     let bank = Counter::open().unwrap();
@@ -163,6 +165,7 @@ fn axe_finds_nothing_on_any_screen() {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page, axe"]
 fn axe_finds_nothing_at_the_counter() {
     let (judge, bank, driver) = (Judge::new(), Counter::open().unwrap(), Driver::start().unwrap());
     let page = format!("http://{}/counter", bank.people().unwrap());

@@ -7,7 +7,7 @@ use std::process::Command;
 const PROGRAM: &str = env!("CARGO_BIN_EXE_hundi-judges");
 
 #[test]
-#[ignore = "long: kills, a full disk and damage"]
+#[ignore = "power-cuts: needs mount"]
 fn real_programs_live_through_kills_stops_a_full_disk_and_damage() {
     let args = ["chaos", "--json", "--kills", "36", "--seed", "3"];
     let output = Command::new(PROGRAM).args(args).output().unwrap();

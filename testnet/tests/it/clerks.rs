@@ -212,6 +212,7 @@ pub(crate) fn follow(window: &Window<'_>, text: &str) {
 }
 
 #[test]
+#[ignore = "quick: needs chromium"]
 fn a_clerk_finds_a_payment_and_two_end_a_review_and_close_a_month() {
     // The month may turn while people work.
     let end = end_of_last_month();
@@ -291,6 +292,7 @@ fn do_it(window: &Window<'_>, fields: &[(&str, &str)], why: &str, button: &str) 
 }
 
 #[test]
+#[ignore = "browser: needs chromium"]
 fn a_clerk_says_what_a_phone_shows_and_does_what_commands_do() {
     let (desk, driver) = (Desk::open(), Driver::start().unwrap());
     let (mut asha, account) = desk.person("Asha", 11, 3_600);
@@ -378,6 +380,7 @@ fn a_clerk_says_what_a_phone_shows_and_does_what_commands_do() {
 }
 
 #[test]
+#[ignore = "browser: needs chromium"]
 fn every_command_is_a_deed_that_opens_and_cash_is_put_right() {
     let (desk, driver) = (Desk::open(), Driver::start().unwrap());
     let [(asha, account), (_, other)] =
@@ -437,6 +440,7 @@ fn every_command_is_a_deed_that_opens_and_cash_is_put_right() {
 }
 
 #[test]
+#[ignore = "browser: needs chromium"]
 fn a_clerk_types_a_number_and_finds_the_customer_first_and_cash_by_its_slip() {
     let (desk, driver) = (Desk::open(), Driver::start().unwrap());
     // The deed that opens the account has the same number.
@@ -499,6 +503,7 @@ pub(crate) fn family(bank: &Counter) -> (String, Value, [Value; 2]) {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn the_desk_says_what_a_phone_can_pay_whose_owner_has_a_guardian() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let _phone = bank.welcome(&driver, "Tara", false).unwrap();

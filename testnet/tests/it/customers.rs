@@ -7,6 +7,7 @@ use hundi_testnet::counter::{Counter, PHONE};
 use serde_json::{Value, json};
 
 #[test]
+#[ignore = "quick: needs chromium, page"]
 fn somebody_without_a_wallet_pays_the_code_that_a_shop_shows() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
@@ -72,6 +73,7 @@ fn is_seen(window: &Window<'_>, selector: &str) -> bool {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn a_guardian_stops_payments_and_clerks_read_it_and_find_customer_and_payment() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let _phone = bank.welcome(&driver, "Tara", false).unwrap();
@@ -142,6 +144,7 @@ fn a_guardian_stops_payments_and_clerks_read_it_and_find_customer_and_payment() 
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn somebody_stops_a_stolen_phone_moves_money_and_pays_by_a_name() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let _stolen = bank.welcome(&driver, "Asha", false).unwrap();
@@ -236,6 +239,7 @@ fn balance(bank: &Counter, account: &str) -> Value {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn a_tab_shows_and_pays_the_money_of_whoever_logged_in_there() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let page = format!("http://{}/counter", bank.people().unwrap());
@@ -289,6 +293,7 @@ fn a_tab_shows_and_pays_the_money_of_whoever_logged_in_there() {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn a_guardian_and_a_child_read_what_holds() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     bank.set("time_zone = \"Asia/Kolkata\"").unwrap();

@@ -40,6 +40,7 @@ fn welcome_by<'d>(bank: &Counter, driver: &'d Driver, name: &str, road: &Road) -
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn a_phone_opens_the_counter_by_its_own_key() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
@@ -103,6 +104,7 @@ fn a_phone_opens_the_counter_by_its_own_key() {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn what_is_above_the_limit_is_paid_from_the_account() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
@@ -207,6 +209,7 @@ fn bank_whose_phones(script: &str) -> (Counter, TempDir) {
 /// Of 50, 20 and 20 are set aside and 10 are on the account. An order of 30 is cut at every step; one of 29 meets a gateway of an
 /// earlier release; one of 50 nothing at all.
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn who_has_50_pays_any_sum_up_to_it_once() {
     let (bank, _page) = bank_whose_phones(
         "const [reach, cuts] = [fetch, new Set()];
@@ -251,6 +254,7 @@ fn who_has_50_pays_any_sum_up_to_it_once() {
 
 /// The bank's answers to two payments are lost on the way: the sale of a shop, and the code on its wall.
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn a_lost_answer_makes_nobody_pay_twice() {
     let loses = "
         const [reach, lost] = [fetch, new Set()];
@@ -303,6 +307,7 @@ fn a_lost_answer_makes_nobody_pay_twice() {
 
 /// The bank's own words are shown where it refuses, and nothing is paid.
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn who_may_not_pay_so_much_is_told_why() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();

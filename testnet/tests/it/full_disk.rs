@@ -25,7 +25,7 @@ fn pay(world: &World) {
 }
 
 #[test]
-#[ignore = "long: a disk of its own"]
+#[ignore = "power-cuts: needs mount"]
 fn a_gateway_without_room_says_so_answers_and_goes_on_by_itself() {
     let (dir, own) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let disk = Disk::make(own.path(), 512 << 20).unwrap();

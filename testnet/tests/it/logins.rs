@@ -51,6 +51,7 @@ fn make_and_end_a_key(asha: &Window<'_>) {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn a_customer_and_a_clerk_log_in_by_a_finger() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     // Browsers keep passkeys for names alone.

@@ -59,7 +59,7 @@ fn systemd_says(root: &Path, unit: &str, args: &[&str]) -> String {
 }
 
 #[test]
-#[ignore = "long: packs everything that was built"]
+#[ignore = "packages: needs dpkg, page"]
 fn packages_install_upgrade_and_purge_and_books_stay() {
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/package.sh");
     let programs = Binaries::find().unwrap().hundi;

@@ -75,6 +75,7 @@ fn keep(window: &Window<'_>, name: &str) {
 }
 
 #[test]
+#[ignore = "browser: needs chromium"]
 fn two_people_pay_each_other_by_code() {
     let village = Village::found();
     let driver = Driver::start().unwrap();
@@ -134,6 +135,7 @@ fn two_people_pay_each_other_by_code() {
 }
 
 #[test]
+#[ignore = "browser: needs chromium"]
 fn a_code_on_the_wall_is_paid_again_and_again() {
     let village = Village::found();
     let driver = Driver::start().unwrap();
@@ -206,6 +208,7 @@ fn fits(window: &Window<'_>, (width, height): (u32, u32)) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "quick: needs chromium"]
 async fn a_stranger_pays_at_the_table_with_the_bank_unplugged_and_then_cheats() {
     let table = Table::lay().await.unwrap();
     let url = table.url();

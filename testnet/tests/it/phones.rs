@@ -77,6 +77,7 @@ fn has_wallet(tab: &Window<'_>) {
 }
 
 #[test]
+#[ignore = "quick: needs chromium, page"]
 fn two_pages_join_and_pay_with_and_without_their_bank() {
     let mut bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
@@ -127,6 +128,7 @@ fn two_pages_join_and_pay_with_and_without_their_bank() {
 
 /// One of the two is enough: whoever has a connection brings the bank's word to the other.
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn one_of_the_two_phones_has_a_network() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
@@ -170,6 +172,7 @@ fn one_of_the_two_phones_has_a_network() {
 
 /// Both phones look through their cameras; nothing else is between them.
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn two_cameras_are_all_that_a_payment_needs() {
     let mut bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
@@ -199,6 +202,7 @@ fn two_cameras_are_all_that_a_payment_needs() {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn a_code_that_nobody_scanned_makes_nobody_pay_twice() {
     let mut bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
@@ -270,9 +274,10 @@ fn a_code_that_nobody_scanned_makes_nobody_pay_twice() {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn a_second_tab_and_a_frozen_one_lose_nothing() {
     let bank = Counter::open().unwrap();
-    let driver = Driver::start().unwrap();
+    let driver = Driver::start().unwrap().full();
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
     let url = ravi.run("return location.href").unwrap();
     // The wallet goes to the tab that is seen, and back.
@@ -292,6 +297,7 @@ fn a_second_tab_and_a_frozen_one_lose_nothing() {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn a_lost_phone_is_reported_from_the_next_one() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
@@ -376,6 +382,7 @@ fn a_lost_phone_is_reported_from_the_next_one() {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn who_comes_second_is_told_and_a_stopped_phone_gets_nothing() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
@@ -413,6 +420,7 @@ fn who_comes_second_is_told_and_a_stopped_phone_gets_nothing() {
 
 /// The smallest phones, upright and on their side: what is to be pressed is in sight.
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn the_button_is_in_sight_on_the_smallest_phones() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
@@ -434,6 +442,7 @@ fn the_button_is_in_sight_on_the_smallest_phones() {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn what_is_given_back_is_no_income() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
@@ -466,6 +475,7 @@ fn what_is_given_back_is_no_income() {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn sums_are_read_as_people_type_them_and_nobody_joins_where_nothing_is_kept() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
@@ -516,12 +526,13 @@ fn sums_are_read_as_people_type_them_and_nobody_joins_where_nothing_is_kept() {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn a_page_that_is_stopped_while_it_pays_forgets_nothing() {
     stop_while_paying(6);
 }
 
 #[test]
-#[ignore = "long: a browser that is stopped a hundred times"]
+#[ignore = "browser: needs chromium, page"]
 fn a_page_that_is_stopped_a_hundred_times_while_it_pays_forgets_nothing() {
     stop_while_paying(100);
 }
@@ -588,6 +599,7 @@ fn stop_while_paying(stops: usize) {
 
 /// What somebody sees whose name is long and who has sold all day, and who reads Hindi.
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn a_long_name_and_a_full_day_fit_on_a_small_phone() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();

@@ -25,6 +25,7 @@ fn is_alive(pid: u32) -> bool {
 }
 
 #[test]
+#[ignore = "postgres: needs postgres"]
 fn a_server_is_durable_reached_by_its_socket_only_and_gone_when_dropped() {
     let server = Server::start(None).unwrap();
     let (dir, pid) = (server.dir().to_owned(), server.pid());
@@ -47,6 +48,7 @@ fn a_server_is_durable_reached_by_its_socket_only_and_gone_when_dropped() {
 }
 
 #[test]
+#[ignore = "postgres: needs postgres"]
 fn what_was_committed_is_there_after_a_kill_and_nothing_else() {
     const ROWS: i64 = 100;
     const INSERT: &str = "INSERT INTO kept SELECT generate_series(1, 100)";
@@ -68,7 +70,7 @@ fn what_was_committed_is_there_after_a_kill_and_nothing_else() {
 }
 
 #[test]
-#[ignore = "long: a bench"]
+#[ignore = "postgres: needs postgres"]
 fn the_bench_settles_in_a_database() {
     let dir = tempfile::tempdir().unwrap();
     // The server is another user's.

@@ -17,7 +17,7 @@ fn run(args: &[&str]) -> (Output, Value) {
 }
 
 #[test]
-#[ignore = "long: power cuts"]
+#[ignore = "power-cuts: needs mount"]
 fn both_stores_keep_what_they_acknowledged() {
     let (output, report) = run(&["--cuts", "15", "--seed", "2"]);
     assert_eq!((output.status.code(), &report["ok"]), (Some(0), &true.into()), "{report}");
@@ -37,7 +37,7 @@ fn both_stores_keep_what_they_acknowledged() {
 }
 
 #[test]
-#[ignore = "long: power cuts"]
+#[ignore = "power-cuts: needs mount"]
 fn without_the_barrier_both_stores_are_caught() {
     let (output, report) = run(&["--cuts", "2", "--without-barrier"]);
     assert_eq!((output.status.code(), &report["ok"]), (Some(1), &false.into()), "{report}");
@@ -49,7 +49,7 @@ fn without_the_barrier_both_stores_are_caught() {
 }
 
 #[test]
-#[ignore = "long: power cuts"]
+#[ignore = "power-cuts: needs mount"]
 fn a_full_disk_is_named_and_what_was_acknowledged_stays() {
     let dir = tempfile::tempdir().unwrap();
     let disk = Disk::make(dir.path(), 16 << 20).unwrap();

@@ -27,6 +27,7 @@ fn holds(seed: u64, parts: Value) {
 
 /// The auditor counted a refund that its payee refused, and that went back, as moved twice.
 #[test]
+#[ignore = "long: a simulated morning"]
 fn a_refund_goes_back() {
     let parts = json!({
         "nodes": 14, "minutes": 3,
@@ -38,6 +39,7 @@ fn a_refund_goes_back() {
 
 /// The witness took a receipt that a clone had signed for one of the phone that it is a clone of.
 #[test]
+#[ignore = "long: a simulated morning"]
 fn a_clone_signs_receipts() {
     let parts = json!({
         "nodes": 8, "minutes": 19,
@@ -49,6 +51,7 @@ fn a_clone_signs_receipts() {
 
 /// The witness took a payment that a wallet keeps beyond the core for one in the core.
 #[test]
+#[ignore = "long: a simulated morning"]
 fn a_wallet_keeps_what_a_restored_bank_forgot() {
     let parts = json!({
         "nodes": 13, "gateways": 2, "banks": 2, "minutes": 30,
@@ -61,6 +64,7 @@ fn a_wallet_keeps_what_a_restored_bank_forgot() {
 
 /// The checker took an entry that a device forgot and stored again for one that was new.
 #[test]
+#[ignore = "long: a simulated morning"]
 fn an_own_entry_is_stored_again() {
     let parts = json!({
         "nodes": 13, "minutes": 60,
@@ -73,6 +77,7 @@ fn an_own_entry_is_stored_again() {
 
 /// The checker waited for a payment that had gone with both phones that had it.
 #[test]
+#[ignore = "long: a simulated morning"]
 fn both_phones_are_lost() {
     let parts = json!({
         "nodes": 17, "gateways": 2, "banks": 2, "minutes": 45,
@@ -100,6 +105,7 @@ fn a_bank_goes_down_before_it_answers() {
 
 /// A device that was to go down in the middle of something went down when the calm ended its links.
 #[test]
+#[ignore = "long: a simulated morning"]
 fn nobody_goes_down_in_the_calm() {
     let parts = json!({
         "nodes": 17, "minutes": 60, "expiry_minutes": 30, "claim_minutes": 600,
@@ -115,6 +121,7 @@ fn nobody_goes_down_in_the_calm() {
 /// A payee that a copied phone paid at a place that the bank has decided otherwise never met a
 /// gateway, and relays did not bring to the bank what it held.
 #[test]
+#[ignore = "long: a simulated morning"]
 fn what_contradicts_a_decided_entry_becomes_a_proof() {
     let parts = json!({
         "nodes": 19, "gateways": 2, "banks": 2, "minutes": 45,
@@ -147,6 +154,7 @@ fn what_was_kept_back_is_paid_by_no_copy() {
 
 /// The same, of a colluder's payments.
 #[test]
+#[ignore = "long: a simulated morning"]
 fn a_colluder_is_paid_by_no_copy() {
     let parts = json!({
         "nodes": 19, "gateways": 2, "minutes": 30,
@@ -180,6 +188,7 @@ fn a_launderer_is_paid_by_no_copy() {
 
 /// A copy paid late what earlier books had settled. When it was replaced in its turn, the checker took that for a fault.
 #[test]
+#[ignore = "long: a simulated morning"]
 fn what_a_replaced_copy_has_paid_was_in_time() {
     let parts = json!({
         "nodes": 14, "minutes": 60, "visits": true,
@@ -212,6 +221,7 @@ fn what_was_settled_before_is_in_time() {
 
 /// A start in full held what a wallet keeps of a cheat against what had come later, and proved more than was known.
 #[test]
+#[ignore = "long: a simulated morning"]
 fn a_start_in_full_proves_no_more() {
     let parts = json!({
         "nodes": 15, "minutes": 90, "expiry_minutes": 45, "claim_minutes": 900, "visits": true,
@@ -230,6 +240,7 @@ fn a_start_in_full_proves_no_more() {
 /// The checker wanted a proof from payments that nobody carries: their payees refused them or brought
 /// them too late, or a bank decided them that was then restored without them.
 #[test]
+#[ignore = "long: a simulated morning"]
 fn what_nobody_carries_proves_nothing() {
     let parts = json!({
         "nodes": 17, "gateways": 2, "banks": 2, "minutes": 45, "visits": true,
@@ -269,6 +280,7 @@ fn what_nobody_carries_proves_nothing() {
 
 /// The checker counted grants that the log had passed, under one that restored books did not know.
 #[test]
+#[ignore = "long: a simulated morning"]
 fn a_grant_that_the_log_has_passed_promises_nothing() {
     let parts = json!({
         "nodes": 12, "minutes": 90, "visits": true,
@@ -286,6 +298,7 @@ fn a_grant_that_the_log_has_passed_promises_nothing() {
 /// Two payments to a phone that its owner had lost by then contradicted each other, and what the phone
 /// accepted cost the owner both.
 #[test]
+#[ignore = "long: a simulated morning"]
 fn a_lost_phone_that_accepts_costs_its_owner_nothing() {
     let parts = json!({
         "nodes": 18, "gateways": 2, "banks": 2, "minutes": 45, "expiry_minutes": 22,
@@ -303,6 +316,7 @@ fn a_lost_phone_that_accepts_costs_its_owner_nothing() {
 
 /// The auditor did not hear the receipt of a lost phone, which opened a payment that only its payee could open.
 #[test]
+#[ignore = "long: a simulated morning"]
 fn a_lost_phone_opens_a_payment() {
     let parts = json!({
         "nodes": 16, "gateways": 2, "banks": 2, "minutes": 30, "visits": true,

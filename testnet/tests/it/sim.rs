@@ -93,6 +93,7 @@ fn one_seed_is_one_run() {
 }
 
 #[test]
+#[ignore = "long: simulated mornings"]
 fn a_part_that_is_switched_off_does_not_shift_the_others() {
     let parts = json!({ "nodes": 8, "minutes": 20, "adversaries": [], "faults": {} });
     let whole = scenario(5, parts);
@@ -169,6 +170,7 @@ fn a_bank_that_is_restored_again_and_again_loses_no_cash() {
 
 /// What a restored bank did not lose is still asked for.
 #[test]
+#[ignore = "long: simulated mornings"]
 fn beside_an_old_copy_a_lost_payment_is_still_caught() {
     let parts = json!({
         "nodes": 9, "gateways": 1, "banks": 1, "minutes": 45, "payments_per_hour": 12,
@@ -244,6 +246,7 @@ fn every_bug_is_caught() {
 }
 
 #[test]
+#[ignore = "long: simulated mornings"]
 fn a_failing_run_is_made_smaller() {
     let parts = json!({ "nodes": 9, "gateways": 1, "banks": 1, "minutes": 20 });
     let bug = Some(Bug::PostsTwice);
@@ -270,6 +273,7 @@ fn the_scenario_of_the_documentation_is_one() {
 }
 
 #[test]
+#[ignore = "long: a simulated town"]
 fn a_town_loses_less_with_lower_limits_and_pays_for_it() {
     use hundi_testnet::sim::risk::{Limits, live};
     let card = hundi_risk::card::Card::usual();

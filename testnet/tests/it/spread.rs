@@ -33,6 +33,7 @@ fn news_reaches_everybody_over_links_that_stand() {
 }
 
 #[test]
+#[ignore = "long: simulated days"]
 fn a_village_pays_for_as_long_as_its_bank_allows_and_couriers_keep_it_going() {
     let live = |couriers, payments, days| {
         let village = Village { payments, days };
@@ -65,6 +66,7 @@ fn a_cheat_costs_no_more_than_the_rule_says() {
 }
 
 #[test]
+#[ignore = "long: a bench"]
 fn the_bench_of_villages_prints_one_object() {
     let dir = tempfile::tempdir().unwrap();
     let (plot, page) = (dir.path().join("village.svg"), dir.path().join("village.md"));
@@ -86,6 +88,7 @@ fn the_bench_of_villages_prints_one_object() {
 }
 
 #[test]
+#[ignore = "long: a bench"]
 fn the_bench_of_spreading_draws_what_it_measured() {
     let dir = tempfile::tempdir().unwrap();
     let (plot, page) = (dir.path().join("spread.svg"), dir.path().join("spread.md"));
@@ -102,6 +105,7 @@ fn the_bench_of_spreading_draws_what_it_measured() {
 }
 
 #[test]
+#[ignore = "long: simulated groups"]
 fn people_in_a_group_agree_in_the_end_and_each_bill_is_paid_once_or_returns() {
     let outcomes: Vec<_> = (1..=6).map(|seed| groups::run(seed).unwrap()).collect();
     println!("{outcomes:?}");

@@ -17,6 +17,7 @@ fn pay_in(window: &Window<'_>, account: &str) {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, axe"]
 fn a_slip_that_comes_twice_is_looked_at_again() {
     let (judge, desk, driver) = (Judge::new(), Desk::open(), Driver::start().unwrap());
     let (_, account) = desk.person("Asha", 11, 3_600);
@@ -48,6 +49,7 @@ fn a_slip_that_comes_twice_is_looked_at_again() {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, axe"]
 fn an_admin_gives_and_takes_the_files_of_banks() {
     let (judge, desk, driver) = (Judge::new(), Desk::open(), Driver::start().unwrap());
     let (mut asha, _) = desk.person("Asha", 11, 3_600);

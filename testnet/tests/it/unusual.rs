@@ -38,6 +38,7 @@ fn terminal(bank: &Counter) -> Process {
 }
 
 #[test]
+#[ignore = "quick: needs page"]
 fn a_terminal_hears_from_the_bank_what_was_paid_online() {
     let bank = Counter::open().unwrap();
     let _sita = terminal(&bank);
@@ -65,6 +66,7 @@ fn a_terminal_hears_from_the_bank_what_was_paid_online() {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn a_page_and_a_terminal_pay_each_other() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
@@ -126,6 +128,7 @@ fn steal(from: &Window<'_>, to: &Window<'_>) {
 
 /// Two shops without a network are promised the same money by two copies of one phone.
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn a_copied_phone_pays_twice_and_everybody_hears_of_it() {
     let mut bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
@@ -168,6 +171,7 @@ fn a_copied_phone_pays_twice_and_everybody_hears_of_it() {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn a_full_memory_is_said_and_nothing_is_lost() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
@@ -211,6 +215,7 @@ fn wall(bank: &Counter, ravi: &Window<'_>) -> PathBuf {
 
 /// Nobody scans the code, and the customer thinks that it did not work.
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn a_wall_without_an_answer_is_not_paid_twice_by_mistake() {
     let mut bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
@@ -252,6 +257,7 @@ fn a_wall_without_an_answer_is_not_paid_twice_by_mistake() {
 
 /// Both phones are 20 minutes ahead of their bank: it is allowed for, and said.
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn a_clock_that_is_wrong_is_allowed_for() {
     let mut bank = Counter::open().unwrap();
     let page = tempfile::tempdir().unwrap();
@@ -280,6 +286,7 @@ fn a_clock_that_is_wrong_is_allowed_for() {
 
 /// What a bank keeps for a customer is bounded, well formed, and changed by nobody else.
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn people_are_kept_for_their_owner_alone() {
     let bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
@@ -309,6 +316,7 @@ fn people_are_kept_for_their_owner_alone() {
 
 /// The bank's answer comes while somebody looks at the screen that waits for it.
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn an_answer_moves_nothing_under_a_finger() {
     let mut bank = Counter::open().unwrap();
     let driver = Driver::start().unwrap();
@@ -348,6 +356,7 @@ fn an_answer_moves_nothing_under_a_finger() {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn a_page_that_is_cut_off_says_so_and_keeps_its_invitation() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let invitation = json!({ "name": "Asha", "limit_minor": 100_000, "fund_minor": 100_000 });

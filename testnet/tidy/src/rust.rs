@@ -50,6 +50,32 @@ fn is_floating_point(word: &str) -> bool {
     })
 }
 
+/// Calls that shipped code makes through one module only: the call, the folders in which that holds, and the module.
+const WRAPPED: [(&str, &[&str], &str); 3] = [
+    (".on_upgrade(", &["node/src/", "settlement-gateway/src/"], "node/src/websocket.rs"),
+    ("new_multi_thread(", &["node/src/", "settlement-gateway/src/cli/"], "node/src/runtime.rs"),
+    ("SystemTime::now", &["settlement-gateway/src/"], "settlement-gateway/src/clock.rs"),
+];
+
+/// No code bypasses the modules of `WRAPPED`.
+pub fn check_wrapped(tree: &Tree) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for (path, text) in tree.texts_ending(".rs") {
+        for (call, folders, module) in WRAPPED {
+            if path != module
+                && folders.iter().any(|it| path.starts_with(it))
+                && text.contains(call)
+            {
+                let code = production(text);
+                let calls = code.lines().zip(1..).filter(|(line, _)| line.contains(call));
+                findings
+                    .extend(calls.map(|(_, at)| Finding::new(path, at, format!("use {module}"))));
+            }
+        }
+    }
+    findings
+}
+
 /// Every source file opens with `//!`, keeps to [`LINES_MAX`], and is not called `mod.rs`; every
 /// crate has one binary of public tests, `tests/it`.
 pub fn check_layout(tree: &Tree) -> Vec<Finding> {
@@ -120,6 +146,18 @@ mod tests {
         ])));
         assert!(found.contains("ledger/src/lib.rs: a deciding crate says #![no_std]"), "{found}");
         assert!(found.contains("journal/src/lib.rs: a deciding crate is missing"), "{found}");
+    }
+
+    #[test]
+    fn a_call_that_bypasses_its_module_is_found() {
+        let call = "//! a\nfn a() { SystemTime::now() }";
+        let paths =
+            ["settlement-gateway/src/a.rs", "settlement-gateway/src/clock.rs", "node/src/a.rs"];
+        let found = report(check_wrapped(&Tree::of(&paths.map(|path| (path, call)))));
+        assert_eq!(
+            found.trim(),
+            "settlement-gateway/src/a.rs:2: use settlement-gateway/src/clock.rs"
+        );
     }
 
     #[test]

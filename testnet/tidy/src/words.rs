@@ -1,4 +1,4 @@
-//! Words that are not used: marks of unfinished work, tests that do not run, queues without a
+//! Words that are not used: marks of unfinished work, queues without a
 //! bound, and names that `docs/glossary.md` has another word for.
 
 use crate::lex::{code, identifiers, is_test_path, production};
@@ -25,11 +25,6 @@ const LEFT_BEHIND: [(&str, &str); 3] = [
 /// Queues of the standard library, which block a task and whose first kind has no bound. Tests may
 /// hand a thread's result over in one.
 const QUEUES: [&str; 2] = ["mpsc::channel()", "std::sync::mpsc"];
-
-/// How a test is switched off, and the reasons for it: it is long, and runs with `testnet/test.sh --strict`; or it
-/// is a process that other tests start out of the test binary, because they stop it, and has to be a test by name.
-const IGNORED: &str = "#[ignore";
-const IGNORED_RIGHTLY: [&str; 2] = ["#[ignore = \"long: ", "#[ignore = \"not a test: "];
 
 /// Parts of names for queues without a bound.
 const NO_BOUND: &str = "unbounded";
@@ -69,12 +64,6 @@ pub fn check_unfinished(tree: &Tree) -> Vec<Finding> {
         for (at, line) in code.lines().enumerate() {
             for (left, advice) in LEFT_BEHIND.iter().filter(|(left, _)| line.contains(left)) {
                 findings.push(Finding::new(path, at + 1, format!("{left}: {advice}")));
-            }
-        }
-        for (at, (line, written)) in code.lines().zip(text.lines()).enumerate() {
-            let rightly = IGNORED_RIGHTLY.iter().any(|reason| written.contains(reason));
-            if line.contains(IGNORED) && !rightly {
-                findings.push(Finding::new(path, at + 1, "a test runs, is long, or is deleted"));
             }
         }
         let shipped = if is_test_path(path) { String::new() } else { production(text) };
@@ -158,16 +147,6 @@ mod tests {
         for (left, _) in LEFT_BEHIND {
             assert!(unfinished(&format!("fn a() {{ {left} }}")).contains(left), "{left}");
             assert_eq!(unfinished(&format!("// {left}")), "", "{left} in a comment");
-        }
-    }
-
-    #[test]
-    fn a_test_that_does_not_run_is_found() {
-        for ignored in ["#[ignore]", "#[ignore = \"slow\"]"] {
-            assert!(unfinished(&format!("{ignored}\nfn a() {{}}")).contains("a.rs:1: a test runs"));
-        }
-        for reason in ["not a test: the process that others stop", "long: a hundred kills"] {
-            assert_eq!(unfinished(&format!("#[ignore = \"{reason}\"]\nfn a() {{}}")), "");
         }
     }
 

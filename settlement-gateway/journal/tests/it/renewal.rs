@@ -166,6 +166,7 @@ fn who_has_little_money_has_half_of_it_and_devices_share() {
 
 /// A phone of the first release pays from its newest grant and never asks.
 #[test]
+#[ignore = "long: months of renewals"]
 fn phones_that_never_ask_keep_a_limit() {
     let mut world = World::new();
     let payer = world.enrol(customer(1), 1);

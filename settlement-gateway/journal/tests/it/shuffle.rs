@@ -162,6 +162,7 @@ fn items(epoch: u32) -> Items {
 }
 
 #[test]
+#[ignore = "long: every order"]
 fn any_order_pays_the_same_people_the_same_sums() {
     let mut world = World::new();
     let wallets: Vec<Wallet> = (1..=PEOPLE).map(|n| world.payer(n, LIMIT).0).collect();

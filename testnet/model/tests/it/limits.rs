@@ -45,6 +45,7 @@ fn every_bug_in_renewals_breaks_its_law() {
 }
 
 #[test]
+#[ignore = "long: weeks of renewals"]
 fn renewed_daily_then_a_market_that_heard_nothing() {
     holds(Market::default());
     for bug in

@@ -36,6 +36,7 @@ fn saved(window: &Window<'_>, button: &str) -> (String, String) {
 }
 
 #[test]
+#[ignore = "browser: needs chromium"]
 fn a_teller_works_from_float_to_count_and_the_month_goes_to_an_auditor() {
     let end = end_of_last_month();
     let (desk, driver) = (Desk::open(), Driver::start().unwrap());
@@ -101,6 +102,7 @@ fn a_teller_works_from_float_to_count_and_the_month_goes_to_an_auditor() {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn four_of_one_name_are_told_apart_and_a_switch_reaches_their_pages() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let post = |path: &str, body: Value| -> Value { bank.client().post(path, &body).unwrap() };

@@ -7,6 +7,7 @@ use hundi_testnet::counter::{Counter, PHONE};
 use serde_json::{Value, json};
 
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn phone_and_desk_say_the_same_of_a_limit_and_a_reviewer_releases_what_waits() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let post = |path: &str, body: Value| -> Value { bank.client().post(path, &body).unwrap() };

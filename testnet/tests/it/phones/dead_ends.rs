@@ -34,6 +34,7 @@ const VOICES: &str = "
     window.SpeechSynthesisUtterance = class { constructor(text) { this.text = text; } };";
 
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn each_payment_is_told_once_whatever_the_shop_looks_at() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let [shop, asha] =
@@ -80,6 +81,7 @@ fn each_payment_is_told_once_whatever_the_shop_looks_at() {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn the_list_has_all_payments_of_the_account_however_many() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let shop = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
@@ -127,6 +129,7 @@ fn the_list_has_all_payments_of_the_account_however_many() {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn what_cannot_be_done_is_said_with_a_way_on() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let shop = bank.welcome(&driver, "Ravi's Tea", true).unwrap();

@@ -101,6 +101,7 @@ fn has(phone: &Window<'_>, sum: &str) {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page, axe"]
 fn five_share_a_dinner_two_edit_without_a_network_and_one_says_no() {
     let (bank, driver, judge) = (Counter::open().unwrap(), Driver::start().unwrap(), Judge::new());
     let all = phones(&bank, &driver, ["Asha", "Ravi", "Meena", "Kiran", "Dev"]);
@@ -206,6 +207,7 @@ fn five_share_a_dinner_two_edit_without_a_network_and_one_says_no() {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page, netns"]
 fn two_villages_edit_one_bill_and_whoever_walks_between_them_carries_it() {
     Street::play("groups", |street| {
         let (bank, driver) = (Counter::open().unwrap(), Driver::alone().unwrap());
@@ -248,6 +250,7 @@ fn two_villages_edit_one_bill_and_whoever_walks_between_them_carries_it() {
 
 /// No month passes here: the phone misses what a month brings. The bank's page changes meanwhile.
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn who_was_long_away_or_has_an_older_page_catches_up_and_who_was_removed_does_not() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let all = phones(&bank, &driver, ["Asha", "Ravi", "Meena"]);

@@ -35,6 +35,7 @@ fn reload(phone: &Window<'_>) {
 
 /// Either page is closed at every step.
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn who_has_50_pays_30_without_a_network_and_gets_a_part_back() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
@@ -103,6 +104,7 @@ fn asks_for(phone: &Window<'_>, account: &Value, minor: u64) {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn a_friend_asks_and_hears_that_it_was_paid() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let ravi = bank.welcome(&driver, "Ravi", false).unwrap();
@@ -136,6 +138,7 @@ fn a_friend_asks_and_hears_that_it_was_paid() {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page, axe"]
 fn the_lock_asks_above_its_sum_also_without_a_network_and_before_a_laptop_is_let_in() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     // Browsers keep passkeys for names alone.
@@ -184,11 +187,9 @@ fn the_lock_asks_above_its_sum_also_without_a_network_and_before_a_laptop_is_let
     asha.press("It is mine").unwrap();
     asha.sees("The lock did not open").unwrap();
     keep(&asha, "laptop");
-    if hundi_testnet::town::paths::tools().unwrap().join("axe-core").is_dir() {
-        let judge = Judge::new();
-        judge.look(&laptop, "the code of a login");
-        judge.look(&asha, "logging a laptop in");
-    }
+    let judge = Judge::new();
+    judge.look(&laptop, "the code of a login");
+    judge.look(&asha, "logging a laptop in");
     finger(true);
     asha.press("It is mine").unwrap();
     asha.press("Done").unwrap();
@@ -228,6 +229,7 @@ fn the_lock_asks_above_its_sum_also_without_a_network_and_before_a_laptop_is_let
 
 /// A phone chooses the code, and still makes no login that may do more than its own.
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn no_code_logs_in_by_a_token_of_another_kind() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let asha = bank.welcome(&driver, "Asha", false).unwrap();

@@ -28,9 +28,10 @@ fn settings(phone: &Window<'_>) {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn whoever_switches_it_on_is_told_while_the_wallet_is_closed() {
     let (mut bank, driver, service) =
-        (Counter::open().unwrap(), Driver::start().unwrap(), Receiver::start());
+        (Counter::open().unwrap(), Driver::start().unwrap().full(), Receiver::start());
     bank.set("webhook_networks = [\"127.0.0.1/32\"]").unwrap();
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
     keeps_page(&ravi);

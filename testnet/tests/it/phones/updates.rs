@@ -48,6 +48,7 @@ fn handed_over(phone: &Window<'_>) {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn a_new_page_begins_with_the_next_start() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
@@ -60,6 +61,7 @@ fn a_new_page_begins_with_the_next_start() {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page"]
 fn a_new_page_takes_no_scanned_link_off_the_screen() {
     let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();

@@ -83,6 +83,7 @@ fn at_the_box(phone: &Window<'_>) {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page, axe, netns"]
 fn phones_pay_through_the_box_and_a_courier_brings_the_banks_answers() {
     Street::play("box", |street| {
         let (bank, driver, judge) =
@@ -200,6 +201,7 @@ fn phones_pay_through_the_box_and_a_courier_brings_the_banks_answers() {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page, netns"]
 fn sixty_four_phones_pay_each_other_at_one_box() {
     Street::play("crowd", |street| {
         let (mut bank, driver) = (Counter::open().unwrap(), Driver::alone().unwrap());
@@ -226,6 +228,7 @@ fn sixty_four_phones_pay_each_other_at_one_box() {
 }
 
 #[test]
+#[ignore = "quick: needs page, netns"]
 fn a_box_answers_only_the_local_network_unless_told_otherwise() {
     Street::play("callers", |street| {
         let answers = |host: &str| {

@@ -49,6 +49,7 @@ fn balance(bank: &Counter, name: &str) -> u64 {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page, axe, netns, fonts"]
 fn fifty_are_printed_and_redeemed_in_three_shops_without_a_network() {
     Street::play("vouchers", |street| {
         let (bank, driver, judge) =
@@ -198,6 +199,7 @@ fn fifty_are_printed_and_redeemed_in_three_shops_without_a_network() {
 }
 
 #[test]
+#[ignore = "browser: needs chromium, page, axe, fonts"]
 fn a_customer_makes_a_paper_and_a_bound_voucher_and_a_clerk_a_sheet() {
     let (bank, driver, judge) = (Counter::open().unwrap(), Driver::start().unwrap(), Judge::new());
     let [ravi, asha] = [("Ravi's Tea", false), ("Asha", true)]

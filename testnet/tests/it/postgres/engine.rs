@@ -84,7 +84,7 @@ fn open(address: &Address) -> Arc<dyn JournalStore> {
 }
 
 #[test]
-#[ignore = "long: random work on a database"]
+#[ignore = "postgres: needs postgres"]
 fn it_keeps_what_it_acknowledged() {
     let (server, _) = server();
     let proxy = Proxy::start(server.dir());
@@ -93,7 +93,7 @@ fn it_keeps_what_it_acknowledged() {
 }
 
 #[test]
-#[ignore = "long: a disk of its own"]
+#[ignore = "postgres: needs postgres, mount"]
 fn a_disk_without_room_is_noticed_although_nobody_writes() {
     let own = tempfile::tempdir().unwrap();
     // The server is another user's.
@@ -114,6 +114,7 @@ fn a_disk_without_room_is_noticed_although_nobody_writes() {
 }
 
 #[test]
+#[ignore = "postgres: needs postgres"]
 fn its_register_keeps_people() {
     let (_server, address) = server();
     let open = || Postgres::open(&address, options(), network().id()).unwrap();
@@ -125,13 +126,14 @@ fn its_register_keeps_people() {
 }
 
 #[test]
+#[ignore = "postgres: needs postgres"]
 fn four_gateways_decide_as_one() {
     let (_server, address) = server();
     shared::many_decide_as_one(2, &|round| round < 4, &|| open(&address));
 }
 
 #[test]
-#[ignore = "long: dozens of races on a database"]
+#[ignore = "postgres: needs postgres"]
 fn two_refunds_of_one_payment_return_it_once() {
     let variable = std::env::var("HUNDI_REFUND_PAIRS");
     let pairs = variable.map_or(REFUND_PAIRS, |pairs| pairs.parse().unwrap());
@@ -148,6 +150,7 @@ fn two_refunds_of_one_payment_return_it_once() {
 }
 
 #[test]
+#[ignore = "postgres: needs postgres"]
 fn a_database_that_is_killed_loses_nothing_and_repeats_nothing() {
     let kills = std::env::var("HUNDI_POSTGRES_KILLS").map_or(KILLS, |kills| kills.parse().unwrap());
     let (mut server, address) = server();
@@ -168,6 +171,7 @@ fn a_database_that_is_killed_loses_nothing_and_repeats_nothing() {
 }
 
 #[test]
+#[ignore = "postgres: needs postgres"]
 fn a_connection_may_break_between_any_two_messages() {
     let (server, direct) = server();
     let proxy = Proxy::start(server.dir());
@@ -201,7 +205,7 @@ fn a_connection_may_break_between_any_two_messages() {
 }
 
 #[test]
-#[ignore = "long: random work on a database"]
+#[ignore = "postgres: needs postgres"]
 fn gateways_whose_connections_break_all_the_time_decide_as_one() {
     let (server, _) = server();
     let proxy = Proxy::start(server.dir());
@@ -225,6 +229,7 @@ fn gateways_whose_connections_break_all_the_time_decide_as_one() {
 }
 
 #[test]
+#[ignore = "postgres: needs postgres"]
 fn what_contradicts_the_rows_is_told_though_it_was_written_ahead_and_others_went_on() {
     let (_server, address) = server();
     let mut desk = Desk::load(open(&address)).unwrap();
@@ -247,6 +252,7 @@ fn what_contradicts_the_rows_is_told_though_it_was_written_ahead_and_others_went
 }
 
 #[test]
+#[ignore = "postgres: needs postgres"]
 fn who_vanished_keeps_nobody_waiting_for_long() {
     let (_server, address) = server();
     let begun = hasty(1, |options| {
@@ -261,6 +267,7 @@ fn who_vanished_keeps_nobody_waiting_for_long() {
 }
 
 #[test]
+#[ignore = "postgres: needs postgres"]
 fn tables_are_made_once_and_only_for_their_network() {
     let server = Server::start(None).unwrap();
     let address = address(server.dir());
@@ -278,6 +285,7 @@ fn tables_are_made_once_and_only_for_their_network() {
 }
 
 #[test]
+#[ignore = "postgres: needs postgres"]
 fn a_limit_that_cannot_be_read_is_left_alone() {
     let (server, address) = server();
     let journal = open(&address);
@@ -335,6 +343,7 @@ impl Lost {
 }
 
 #[test]
+#[ignore = "postgres: needs postgres"]
 fn books_are_rebuilt_in_the_database_as_in_a_directory() {
     let lost = Lost::new();
     let (home, accounts, [here, there]) = (&lost.home, &lost.accounts, lost.places());
@@ -366,6 +375,7 @@ fn books_are_rebuilt_in_the_database_as_in_a_directory() {
 }
 
 #[test]
+#[ignore = "postgres: needs postgres"]
 fn books_that_a_gateway_works_on_are_not_rebuilt() {
     let lost = Lost::new();
     let (home, [here, there]) = (&lost.home, lost.places());

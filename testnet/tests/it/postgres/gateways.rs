@@ -157,6 +157,7 @@ fn pay(
 }
 
 #[test]
+#[ignore = "postgres: needs postgres"]
 fn two_gateways_outlive_their_database_and_each_other() {
     let mut bank = Bank::found();
     let starting = NAMES.map(|name| bank.begin(name, bank.server.dir(), "none"));
@@ -226,6 +227,7 @@ fn two_gateways_outlive_their_database_and_each_other() {
 
 /// What a phone has recalled reaches one gateway, and its order both, with and without the entry.
 #[test]
+#[ignore = "postgres: needs postgres"]
 fn two_gateways_one_order() {
     let bank = Bank::found();
     let addresses = NAMES.map(|_| own_address());
@@ -291,6 +293,7 @@ fn two_gateways_one_order() {
 }
 
 #[test]
+#[ignore = "postgres: needs postgres"]
 fn a_webhook_goes_on_at_the_other_gateway_when_one_is_killed_while_it_posts() {
     let (bank, receiver) = (Bank::found(), crate::receiver::Receiver::start());
     for name in NAMES {
@@ -317,6 +320,7 @@ fn a_webhook_goes_on_at_the_other_gateway_when_one_is_killed_while_it_posts() {
 
 /// Whoever looks whether a device is to get a grant, at whichever gateway, finds the books as they are.
 #[test]
+#[ignore = "postgres: needs postgres"]
 fn a_limit_is_granted_once_though_two_gateways_look() {
     let bank = Bank::found();
     let gateways = NAMES.map(|name| bank.start(name));
@@ -351,6 +355,7 @@ fn a_limit_is_granted_once_though_two_gateways_look() {
 }
 
 #[test]
+#[ignore = "postgres: needs postgres"]
 fn what_one_gateway_signs_the_neighbours_of_the_other_hear() {
     let bank = Bank::found();
     let a = bank.start("a");

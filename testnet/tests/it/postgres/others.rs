@@ -39,6 +39,7 @@ pub(super) fn decide(address: &Address) {
 
 /// YugabyteDB has one state for whatever it does not name, and most of that passes.
 #[test]
+#[ignore = "postgres: needs postgres"]
 fn an_internal_error_passes_and_damage_does_not() {
     let (server, address) = server();
     run(&server, REFUSE);
@@ -62,6 +63,7 @@ fn an_internal_error_passes_and_damage_does_not() {
 
 /// CockroachDB commits with every change of a table: what is interrupted is there in part.
 #[test]
+#[ignore = "postgres: needs postgres"]
 fn a_migration_that_was_interrupted_is_completed() {
     let (server, address) = server();
     let open = || Postgres::open(&address, options(), network().id());
@@ -78,6 +80,7 @@ fn a_migration_that_was_interrupted_is_completed() {
 }
 
 #[test]
+#[ignore = "postgres: needs postgres"]
 fn a_migration_may_take_longer_than_a_unit_of_work() {
     let server = Server::start(None).unwrap();
     run(&server, SLOW_INDEX);
@@ -88,6 +91,7 @@ fn a_migration_may_take_longer_than_a_unit_of_work() {
 
 /// A server that follows another one has what that one had a moment ago.
 #[test]
+#[ignore = "postgres: needs postgres"]
 fn of_several_servers_the_one_that_takes_writes_is_asked() {
     let [(follower, _), (leader, address)] = [server(), server()];
     run(&follower, "ALTER DATABASE postgres SET default_transaction_read_only = on");
@@ -106,6 +110,7 @@ fn of_several_servers_the_one_that_takes_writes_is_asked() {
 
 /// It takes the call, and says nothing.
 #[test]
+#[ignore = "postgres: needs postgres"]
 fn a_server_that_hangs_keeps_nobody_from_the_next() {
     let (good, address) = server();
     decide(&address);

@@ -7,6 +7,7 @@ use crate::released::world::{World, unpack};
 use hundi_testnet::town::postgres::Server;
 
 #[test]
+#[ignore = "postgres: needs postgres, xz"]
 fn a_journal_in_a_database_opens_as_it_was_and_goes_on() {
     for release in releases("postgres.tar.xz") {
         let server = Server::start(None).unwrap();

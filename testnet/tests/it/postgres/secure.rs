@@ -27,6 +27,7 @@ l3ZpOdCDyGYnM7o1fSCxk5GKe8Z5blbelMmljPGQFh4HZH3w1Z5okEDZ
 -----END PRIVATE KEY-----";
 
 #[test]
+#[ignore = "postgres: needs postgres"]
 fn a_password_is_bound_to_the_connection() {
     let (mut server, socket) = server();
     decide(&socket);

@@ -59,6 +59,11 @@ fn nobody_below_a_door_of_the_gateway_knows_it() {
 }
 
 #[test]
+fn websockets_runtimes_and_time_come_from_one_module_each() {
+    clean(rust::check_wrapped);
+}
+
+#[test]
 fn files_say_what_they_own_and_stay_short() {
     clean(rust::check_layout);
 }

@@ -65,7 +65,7 @@ pub(crate) fn run_on_a_bus(name: &str, work: impl Future<Output = ()>) {
     let bus = Bus::start();
     let test = std::env::current_exe().unwrap();
     let output = Command::new(test)
-        .args(["--exact", name, "--nocapture"])
+        .args(["--exact", name, "--nocapture", "--include-ignored"])
         .env(BUS, &bus.address)
         .env(INSIDE, "1")
         .output()
@@ -76,7 +76,7 @@ pub(crate) fn run_on_a_bus(name: &str, work: impl Future<Output = ()>) {
 fn run_inside(address: &str, name: &str) {
     let test = std::env::current_exe().unwrap();
     let output = Command::new(test)
-        .args(["--exact", name, "--nocapture"])
+        .args(["--exact", name, "--nocapture", "--include-ignored"])
         .env(BUS, address)
         .output()
         .unwrap();

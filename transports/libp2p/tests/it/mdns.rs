@@ -83,6 +83,7 @@ fn found<T>(receiver: &mpsc::Receiver<T>) -> T {
 }
 
 #[test]
+#[ignore = "quick: needs netns"]
 fn two_nodes_on_one_lan_find_each_other() {
     let cable = Cable::new("find");
     let (met, both) = std::sync::mpsc::channel();
@@ -112,6 +113,7 @@ fn two_nodes_on_one_lan_find_each_other() {
 }
 
 #[test]
+#[ignore = "quick: needs netns"]
 fn a_reach_list_hides_whom_mdns_finds_and_without_mdns_nobody_is_found() {
     let cable = Cable::new("hide");
     let listen: Vec<std::net::SocketAddr> = vec!["192.0.2.2:7001".parse().unwrap()];

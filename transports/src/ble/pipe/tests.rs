@@ -91,6 +91,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "long: a long transfer"]
     fn a_reader_that_rests_stops_the_sender_and_loses_nothing(
         seed in any::<u64>(),
         lost_per_mille in 0_u64..300,

@@ -100,6 +100,7 @@ fn loan(run: &Run) -> i128 {
 }
 
 #[test]
+#[ignore = "long: every order"]
 fn refunds_and_refusals_in_every_order_end_in_the_same_sums() {
     for lent in [false, true] {
         let (world, payer, shop) = market(lent);

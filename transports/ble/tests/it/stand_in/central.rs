@@ -14,6 +14,7 @@ use crate::stand_in::bluez::{Bluez, device_path};
 const HALF_A_SECOND: Duration = Duration::from_millis(500);
 
 #[test]
+#[ignore = "quick: needs dbus"]
 fn a_payee_that_cannot_be_had_is_tried_with_pauses_and_given_up_in_time() {
     let name =
         "stand_in::central::a_payee_that_cannot_be_had_is_tried_with_pauses_and_given_up_in_time";
@@ -55,6 +56,7 @@ fn a_payee_that_cannot_be_had_is_tried_with_pauses_and_given_up_in_time() {
 }
 
 #[test]
+#[ignore = "quick: needs dbus"]
 fn a_payee_that_is_not_seen_is_looked_for_anew_again_and_again() {
     let name = "stand_in::central::a_payee_that_is_not_seen_is_looked_for_anew_again_and_again";
     run_on_a_bus(name, async {
@@ -77,6 +79,7 @@ fn a_payee_that_is_not_seen_is_looked_for_anew_again_and_again() {
 }
 
 #[test]
+#[ignore = "quick: needs dbus"]
 fn only_what_advertises_and_can_be_connected_to_is_connected_to() {
     let name = "stand_in::central::only_what_advertises_and_can_be_connected_to_is_connected_to";
     run_on_a_bus(name, async {

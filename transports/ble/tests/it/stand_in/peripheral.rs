@@ -75,6 +75,7 @@ async fn up(events: &mut Events) -> LinkId {
 }
 
 #[test]
+#[ignore = "quick: needs dbus"]
 fn strangers_and_a_payer_share_one_service() {
     run_on_a_bus("stand_in::peripheral::strangers_and_a_payer_share_one_service", async {
         let bluez = Bluez::start().await;
@@ -179,6 +180,7 @@ fn strangers_and_a_payer_share_one_service() {
 
 /// BlueZ numbers advertisements, and an earlier one must have gone for the next to have its number.
 #[test]
+#[ignore = "quick: needs dbus"]
 fn one_advertisement_goes_before_the_next_one_comes() {
     let name = "stand_in::peripheral::one_advertisement_goes_before_the_next_one_comes";
     run_on_a_bus(name, async {
@@ -211,6 +213,7 @@ fn one_advertisement_goes_before_the_next_one_comes() {
 
 /// BlueZ never takes back what it was putting on the air when its owner went, and has five places.
 #[test]
+#[ignore = "quick: needs dbus"]
 fn who_stops_while_it_is_put_on_the_air_waits_and_takes_it_back() {
     let name = "stand_in::peripheral::who_stops_while_it_is_put_on_the_air_waits_and_takes_it_back";
     run_on_a_bus(name, async {

@@ -26,6 +26,7 @@ async fn until_at_work(bluez: &Bluez) {
 }
 
 #[test]
+#[ignore = "quick: needs dbus"]
 fn whatever_goes_and_comes_back_is_named_and_used_again() {
     run_on_a_bus(
         "stand_in::recovery::whatever_goes_and_comes_back_is_named_and_used_again",
@@ -83,6 +84,7 @@ fn whatever_goes_and_comes_back_is_named_and_used_again() {
 /// BlueZ may have been silent only, and then still holds the connection: it would tell of that
 /// device what it is connected with, and never again what it advertises.
 #[test]
+#[ignore = "quick: needs dbus"]
 fn who_was_connected_when_the_adapter_was_lost_is_forgotten_when_it_is_back() {
     let name = "stand_in::recovery::who_was_connected_when_the_adapter_was_lost_is_forgotten_when_it_is_back";
     run_on_a_bus(name, async {
