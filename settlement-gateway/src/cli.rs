@@ -7,6 +7,7 @@ mod clearings;
 mod clock;
 mod events;
 mod grants;
+mod holds;
 mod invitations;
 mod keys;
 mod limits;
@@ -84,6 +85,9 @@ enum Command {
     /// Vouchers: money on paper, for people without a phone.
     #[command(subcommand)]
     Voucher(vouchers::VoucherCommand),
+    /// List held money, or return what is frozen.
+    #[command(subcommand)]
+    Hold(holds::HoldCommand),
     /// Tell the phones of some accounts of their village's box, and let them pay for longer without the bank.
     Village(villages::VillageArgs),
     /// Invite somebody with a phone: prints a paper to hand over.
@@ -238,6 +242,7 @@ fn with_client(client: &Client, command: Command) -> Result<Report, Failure> {
         Command::Limit(args) => limits::execute(client, &args),
         Command::Risk(command) => risk::execute(client, command),
         Command::Voucher(command) => vouchers::execute(client, command),
+        Command::Hold(command) => holds::execute(client, command),
         Command::Invite(args) => invitations::invite(client, &args),
         Command::Invitations { withdraw, why } => {
             invitations::list(&why.says(client), withdraw.as_deref())

@@ -42,10 +42,17 @@ async fn of_staff(
     let reason = request.headers().get(REASON_HEADER).filter(|_| is_noted);
     let reason = reason.map(|said| String::from_utf8_lossy(said.as_bytes()).trim().to_owned());
     // Nothing else tells which program it was, or who has stopped the bank's payments or let a program in.
-    let is_grave =
-        ["/v1/switches", "/v1/keys", "/v1/webhooks", "/v1/risk", "/v1/reviews", "/v1/vouchers"]
-            .iter()
-            .any(|it| command.path.starts_with(it));
+    let is_grave = [
+        "/v1/switches",
+        "/v1/keys",
+        "/v1/webhooks",
+        "/v1/risk",
+        "/v1/reviews",
+        "/v1/vouchers",
+        "/v1/holds",
+    ]
+    .iter()
+    .any(|it| command.path.starts_with(it));
     let reason = match request.extensions().get::<Key>().filter(|_| is_noted) {
         Some(key) => Some(
             reason

@@ -15,7 +15,7 @@ use crate::operations_file::records;
 use crate::recovered::known_until;
 use crate::register::recoveries::{self, Recovery};
 use crate::register::sqlite::Sqlite;
-use crate::register::{self as people, Register, notes};
+use crate::register::{self as people, Register, holds, notes};
 use crate::store::embedded::Embedded;
 use crate::store::{self, AccountRow, JournalStore, Place, StoreError, Unit, original};
 use accounts::{AccountsError, AccountsFile};
@@ -26,6 +26,7 @@ use hundi_journal::input::Input;
 use hundi_journal::rebuild::{Missing, Rebuilt};
 use hundi_journal::state::Customer;
 use hundi_ledger::id::{AuthorId, BankNumber, Hash, PublicKey};
+use hundi_ledger::money::Currency;
 use hundi_ledger::record::network::Network;
 use hundi_node::home::{Home, HomeError};
 use hundi_node::money::in_major_units;
@@ -109,6 +110,8 @@ pub struct Books {
     pub operations: Vec<PathBuf>,
     /// Operations that could not be taken: the bank stays stopped until they are, or somebody calls them lost.
     pub newer: Option<Newer>,
+    /// The accounts of holds whose terms are lost, with currency and sum in minor units. That money is frozen.
+    pub frozen_holds: Vec<(CustomerId, Currency, u64)>,
 }
 
 /// What nobody has shown, with sums as people read them.
@@ -283,7 +286,22 @@ pub fn from_records(
     }
     let missing_in_words = missing.iter().map(|it| in_words(it, &bank)).collect();
     let (events, head) = (bank.events(), bank.journal_head());
-    Ok(Books { events, head, missing, missing_in_words, operations, newer })
+    let frozen_holds = frozen_holds(&bank, &*target.register)?;
+    Ok(Books { events, head, missing, missing_in_words, operations, newer, frozen_holds })
+}
+
+fn frozen_holds(
+    bank: &Bank,
+    register: &dyn Register,
+) -> Result<Vec<(CustomerId, Currency, u64)>, StoreError> {
+    let with_sum = |pot: Pot| {
+        let (currency, minor) = bank.books().balances(Account::Customer(pot.account())).next()?;
+        Some((pot.account(), currency, u64::try_from(minor).ok()?))
+    };
+    Ok(holds::without_terms(register, bank.pots().collect())?
+        .into_iter()
+        .filter_map(with_sum)
+        .collect())
 }
 
 /// Adds files of operations that are `known`, and what lies beside those and the ones that were given, if these books go on in
@@ -492,6 +510,7 @@ pub fn from_journal(
     let (bank, _) = load(&source, &target.network, number)?;
     let (events, head) = (bank.events(), bank.journal_head());
     let books = Books {
+        frozen_holds: Vec::new(),
         events,
         head,
         missing: BTreeSet::new(),

@@ -46,10 +46,10 @@ function Trial({ place }) {
 /** Shares of bills that wait for the others. */
 function Held() {
   const columns = [
-    { name: say("held-for"), kind: "main", show: (it) => it.hold?.to_name ?? say("held-returns") },
+    { name: say("held-for"), kind: "main", show: (it) => it.hold?.to_name ?? say("held-frozen") },
     { name: say("held-sum"), kind: "sum", show: (it) => money(it.held_minor, it.currency) },
     { name: say("held-all"), kind: "sum", show: (it) => it.hold && money(it.hold.amount_minor, it.currency) },
-    { name: say("held-until"), kind: "named", show: (it) => it.hold && html`<${Moment} at=${it.hold.expires} />` },
+    { name: say("held-until"), kind: "named", show: (it) => it.hold ? html`<${Moment} at=${it.hold.expires} />` : html`<${Offer} kind="holds-void" hold=${it.account} />` },
   ];
   return html`<p class="soft">${say("about-held")}</p>
     ${given(useData(at(["holds"])), ({ holds }) => html`<${Table} label=${say("books-held")} rows=${holds} columns=${columns} empty=${say("nothing-held")} />`)}`;

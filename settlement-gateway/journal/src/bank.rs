@@ -191,6 +191,11 @@ impl Bank {
         self.state.time.at(now)
     }
 
+    /// The time by which holds expire: bank time at the date that an event would get now. A doubted clock does not advance it.
+    pub fn hold_time(&self, now: u64) -> u64 {
+        self.bank_time(self.date.unwrap_or(now))
+    }
+
     /// When the last event was decided, Unix seconds; 0 before the first.
     pub fn decided_at(&self) -> u64 {
         self.state.at

@@ -4,7 +4,8 @@
 //! the journal alone keeps the two ends apart. A pot holds the whole sum only while all shares are in it: after one has returned, nothing
 //! can be passed on; after the sum was passed on, nothing can return. Any gateway may do what is due, at any time and as often as it likes.
 //!
-//! [`Terms`] are kept outside the journal. Money whose terms are lost returns.
+//! [`Terms`] are kept outside the journal. Money whose terms are lost is frozen: it stays until they are restored, or an operator voids
+//! the hold.
 
 use crate::bank::Bank;
 use crate::books::account::{Account, CustomerId};
@@ -114,7 +115,7 @@ pub enum Standing {
     Complete,
     /// The payee has the sum.
     Passed,
-    /// Whatever was paid in returns.
+    /// Nothing more is paid in or passed on. What was paid in returns, unless the terms are lost.
     Over,
 }
 
@@ -216,11 +217,21 @@ impl Held {
 
     /// The transfers that are due by that standing. The bank may refuse any of them: then another gateway was first, and the pot is read anew.
     pub fn due(&self, terms: Option<&Terms>, standing: Standing) -> Vec<Operation> {
-        match standing {
-            Standing::Complete => terms.and_then(|it| self.passing(it)).into_iter().collect(),
-            Standing::Over => self.lines.iter().filter_map(|it| self.returning(it)).collect(),
-            Standing::Open | Standing::Passed => Vec::new(),
+        match (terms, standing) {
+            (Some(terms), Standing::Complete) => self.passing(terms).into_iter().collect(),
+            (Some(_), Standing::Over) => self.voiding(),
+            (None, _) | (_, Standing::Open | Standing::Passed) => Vec::new(),
         }
+    }
+
+    /// The transfers that return all money in the pot to its payers.
+    pub fn voiding(&self) -> Vec<Operation> {
+        self.lines.iter().filter_map(|it| self.returning(it)).collect()
+    }
+
+    /// The money in the pot, in minor units.
+    pub fn balance(&self) -> i128 {
+        self.lines.iter().map(|it| it.change).sum()
     }
 
     fn passing(&self, terms: &Terms) -> Option<Operation> {
@@ -232,7 +243,7 @@ impl Held {
     fn returning(&self, line: &Line) -> Option<Operation> {
         let Key::Operation(transfer) = line.key else { return None };
         // Of a sheet only what was not redeemed is left.
-        let left = line.change.min(self.lines.iter().map(|it| it.change).sum());
+        let left = line.change.min(self.balance());
         let amount = Amount::new(u64::try_from(left).ok().filter(|it| *it > 0)?).ok()?;
         let (kind, reference) =
             (OperationKind::GiveBack { transfer, part: 0 }, part_of(&transfer, 0));

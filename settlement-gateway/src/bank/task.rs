@@ -441,7 +441,11 @@ impl Owner {
                 deciding.end();
                 self.batch.replies.push((reply, answer, span));
             }
-            Request::Ask(question) => self.batch.answers.push(question(&self.bank)),
+            Request::Ask(question) => {
+                // A question about a deadline must see a jump of the clock too.
+                self.read_clock();
+                self.batch.answers.push(question(&self.bank));
+            }
             Request::Sign | Request::Stop => {}
         }
         Ok(())

@@ -1,5 +1,6 @@
 //! `migrate`, `audit`, `books`, `records`, `submit`, `status` and `resume`.
 
+use super::holds::FROZEN_ADVICE;
 use super::moment::Moment;
 use super::run::Sources;
 use anyhow::{Context, anyhow};
@@ -268,6 +269,12 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
     }
     for (store, why) in &status.writes_refused {
         add("REFUSED   ", &format!("{store} takes no writes: {why}"));
+    }
+    if status.frozen_holds > 0 {
+        add(
+            "FROZEN    ",
+            &format!("holds without terms: {}. {FROZEN_ADVICE}", status.frozen_holds),
+        );
     }
     // A gateway of an earlier release does not say.
     let closed = client.get("/v1/closed-accounts").map_or(Vec::new(), |it: Accounts| it.accounts);

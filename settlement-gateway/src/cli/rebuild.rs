@@ -1,5 +1,6 @@
 //! `rebuild`: the books of this directory, from what others kept; and `restored`.
 
+use super::holds::FROZEN_ADVICE;
 use super::run::Sources;
 use anyhow::{Context, anyhow};
 use clap::Args;
@@ -11,6 +12,7 @@ use hundi_node::client::{Client, ClientError};
 use hundi_node::command_line::{EXIT_LACKS, EXIT_REFUSED, EXIT_USAGE, Failure, Report, paragraph};
 use hundi_node::container;
 use hundi_node::home::Home;
+use hundi_node::money::show;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::fs::{self, OpenOptions};
@@ -209,6 +211,15 @@ fn report(books: &Books, records: Option<&[&Path]>, run: Run) -> Report {
     if !books.missing.is_empty() {
         shown += "Start the gateway: phones bring back missing payments by themselves\n";
     }
+    for (account, currency, minor) in &books.frozen_holds {
+        shown += &format!("FROZEN       {} in hold {account}\n", show(*minor, *currency));
+    }
+    if !books.frozen_holds.is_empty() {
+        shown += &paragraph(
+            "",
+            &format!("The register lacks the terms of these holds. {FROZEN_ADVICE}"),
+        );
+    }
     for file in cut {
         let file = file.display();
         shown += &format!(
@@ -220,10 +231,13 @@ fn report(books: &Books, records: Option<&[&Path]>, run: Run) -> Report {
         "head": books.head.to_string(),
         "missing": books.missing.iter().map(render).collect::<Vec<_>>(),
         "cut": cut,
+        "frozen_holds": books.frozen_holds.iter().map(|(account, currency, minor)| {
+            json!({ "account": account.to_string(), "currency": currency.code(), "held_minor": minor })
+        }).collect::<Vec<_>>(),
         "dry_run": run == Run::Dry,
     });
     let mut report = Report::new(shown, json);
-    if !books.missing.is_empty() || !cut.is_empty() {
+    if !books.missing.is_empty() || !cut.is_empty() || !books.frozen_holds.is_empty() {
         report.exit = EXIT_REFUSED;
     }
     report

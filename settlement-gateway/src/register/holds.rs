@@ -88,6 +88,16 @@ pub(crate) fn of(register: &dyn Register, pot: &Pot) -> Result<Option<Hold>, Sto
     HOLDS.get(register, &pot.account().0)
 }
 
+/// Those of these pots whose terms are not here.
+pub(crate) fn without_terms(
+    register: &dyn Register,
+    pots: Vec<Pot>,
+) -> Result<Vec<Pot>, StoreError> {
+    let lacking =
+        |pot: Pot| of(register, &pot).map(|hold| hold.is_none().then_some(pot)).transpose();
+    pots.into_iter().filter_map(lacking).collect()
+}
+
 pub(crate) fn latest(
     register: &dyn Register,
     reference: &[u8; 16],

@@ -1,13 +1,15 @@
 //! Held money, whatever it is held for: how far a hold is, and doing what is due. Whoever reads a hold does that, and so does every
 //! gateway now and then. [`hundi_journal::hold`] has the rule, and says why nothing happens twice.
 
-use super::Service;
 use super::books::held;
-use super::command::{Call, Command, read};
+use super::command::{Call, Command, act, read};
 use super::customer::open_account;
+use super::{Service, parse};
 use crate::problem::Problem;
 use crate::register::holds::{self, Hold};
 use crate::wire::holds::{Hold as Told, Holding, Holdings, Share};
+use crate::wire::staff::Role::Admin;
+use hundi_api::Done;
 use hundi_api::counter::Answered;
 use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::hold::{Held, Pot, Standing};
@@ -16,7 +18,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 pub(super) fn commands() -> Vec<Command> {
-    vec![read("/v1/holds", "Money that is held until everybody has paid.", list)]
+    vec![
+        read("/v1/holds", "Money that is held until everybody has paid.", list),
+        act(Admin, "/v1/holds/{account}/void", "Return frozen money to its payers.", void).by_two(),
+    ]
 }
 
 /// The pause between two looks at all pots, at least and at most; and how many times as long it is as a look took.
@@ -31,7 +36,8 @@ pub(super) struct Found {
 
 /// Reads a pot, and changes nothing.
 pub(super) async fn find(app: &Service, pot: Pot) -> Result<Found, Problem> {
-    let (now, unread) = (app.clock.now(), app.bank.ask(move |bank| bank.pot(pot)).await?);
+    let clock = app.clock.now();
+    let (now, unread) = app.bank.ask(move |bank| (bank.hold_time(clock), bank.pot(pot))).await?;
     let held = app.stored(move |journal| {
         let held = unread.read();
         journal.sound().map(|()| held)
@@ -64,6 +70,11 @@ pub(super) async fn settle(app: &Service, pot: Pot) -> Result<Found, Problem> {
 }
 
 impl Found {
+    /// Whether it has money and the register has lost its terms. Nothing moves that money until they are back, or it is voided.
+    pub(super) fn is_frozen(&self) -> bool {
+        self.hold.is_none() && self.held.balance() > 0
+    }
+
     /// In the words of a request. A sum that a stopped bank could not pass on is still open.
     pub(super) fn state(&self) -> Answered {
         let refused_by = self.hold.as_ref().and_then(|it| Some((it, it.refused_by?)));
@@ -129,15 +140,62 @@ async fn list(Call { app, .. }: Call) -> Result<Holdings, Problem> {
     Ok(Holdings { holds })
 }
 
+/// The pots with money whose terms are lost.
+pub(super) async fn frozen(app: &Service) -> Result<Vec<Pot>, Problem> {
+    let pots = app.bank.ask(|bank| bank.pots().collect()).await?;
+    app.registered(move |register| holds::without_terms(register, pots)).await
+}
+
+/// What an account has paid into held payments and bills, and may get back.
+pub(super) async fn paid_in(app: &Service, account: CustomerId) -> Result<u64, Problem> {
+    let mut minor = 0;
+    for pot in app.bank.ask(|bank| bank.pots().collect::<Vec<_>>()).await? {
+        let Some(hold) = app.registered(move |register| holds::of(register, &pot)).await? else {
+            continue;
+        };
+        let own = hold.moving().enumerate().find(|(_, share)| share.account == account.0);
+        if let Some((number, share)) = own.filter(|_| hold.sheet.is_none())
+            && (hold.is_payment || find(app, pot).await?.held.has_share(number))
+        {
+            minor += share.minor;
+        }
+    }
+    Ok(minor)
+}
+
+async fn void(Call { app, at: account, .. }: Call) -> Result<Done, Problem> {
+    let pot = Pot::of(&parse(&account, "account")?);
+    let pot =
+        pot.ok_or_else(|| Problem::not_found("this is no hold: `hold list` names their accounts"))?;
+    let found = find(&app, pot).await?;
+    if found.hold.is_some() {
+        let detail =
+            "this hold is not frozen: stop its sheet, refuse its payment, or let it expire";
+        return Err(Problem::conflict(detail).because("not-frozen"));
+    }
+    for operation in found.held.voiding() {
+        app.bank.handle(vec![Input::Operate(operation)]).await?;
+    }
+    Ok(Done {})
+}
+
 /// Looks after every pot with money in it, until the gateway stops.
 pub(crate) async fn run(app: Arc<Service>) {
+    let mut frozen_before = 0;
     loop {
-        let begun = Instant::now();
+        let (begun, mut frozen) = (Instant::now(), 0);
         let pots = app.bank.ask(|bank| bank.pots().collect::<Vec<_>>()).await;
         for pot in pots.unwrap_or_default() {
-            if let Err(problem) = settle(&app, pot).await {
-                tracing::debug!(?problem, "held money waits");
+            match settle(&app, pot).await {
+                Ok(found) => frozen += usize::from(found.is_frozen()),
+                Err(problem) => tracing::debug!(?problem, "held money waits"),
             }
+        }
+        if frozen > std::mem::replace(&mut frozen_before, frozen) {
+            tracing::error!(
+                frozen,
+                "holds are frozen, because the register lacks their terms: see docs/recovery.md"
+            );
         }
         tokio::time::sleep((begun.elapsed() * PAUSE.2).clamp(PAUSE.0, PAUSE.1)).await;
     }

@@ -144,8 +144,9 @@ impl Paid {
         let (mut hold, mut held_until, mut review, mut voucher) = (None, None, None, None);
         if let Some(pot) = Pot::of(&other) {
             let found = find(app, pot).await?;
-            let is_held =
-                self.is_out && matches!(found.standing, Standing::Open | Standing::Complete);
+            let is_held = self.is_out
+                && (found.is_frozen()
+                    || matches!(found.standing, Standing::Open | Standing::Complete));
             hold = found
                 .hold
                 .as_ref()

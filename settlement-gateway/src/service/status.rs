@@ -58,6 +58,7 @@ async fn status(Call { app, .. }: Call) -> Result<Status, Problem> {
         newer: books::newer(&app).await?,
         operations_unwritten: app.monitor.unwritten(),
         writes_refused: refused.map(|(store, why)| (store.to_owned(), why)).collect(),
+        frozen_holds: super::holds::frozen(&app).await?.len() as u64,
         time,
         clock_doubted,
         bank_time,

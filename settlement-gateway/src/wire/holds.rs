@@ -88,6 +88,6 @@ pub struct Holding {
     pub currency: String,
     /// What lies on it.
     pub held_minor: u64,
-    /// What for; none if the register has lost that, and the money is about to return.
+    /// What for; none if the register has lost that, and the money is frozen.
     pub hold: Option<Hold>,
 }

@@ -52,6 +52,9 @@ pub struct Status {
     /// The stores that take no writes, and why; nothing while all do.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub writes_refused: BTreeMap<String, String>,
+    /// Holds whose terms the register has lost. Their money stays where it is.
+    #[serde(default)]
+    pub frozen_holds: u64,
     /// The time by the bank's clock.
     pub time: u64,
     /// Whether that is far from the last event, or earlier than the network was made.

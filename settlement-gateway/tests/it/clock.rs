@@ -2,7 +2,8 @@
 
 use crate::command_line::{self, Process, connect, fails};
 use crate::counter::customer;
-use crate::gateway::{DAY, Running, advance, audited, init};
+use crate::gateway::{DAY, Running, advance, audited, init, open};
+use hundi_gateway::config::Desk;
 use serde_json::json;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -37,4 +38,37 @@ fn the_clock_of_a_real_gateway_cannot_be_advanced() {
     fails(&dir, &["advance-clock", "1d"], 1, "only the clock of `hundi-gateway sandbox`");
     let (status, refused) = connect(&dir).post("/v1/clock/advance", &json!({ "seconds": 1 }));
     assert_eq!((status, &refused["code"]), (409, &json!("not-a-sandbox")));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn neither_a_wrong_clock_nor_an_outage_expires_a_voucher() {
+    let dir = tempfile::tempdir().unwrap();
+    let home = init(&dir.path().join("bank"));
+    let gateway = Running::start(&home).await;
+    let clock = gateway.clock.clone();
+    let printed = gateway.with(move |bank| {
+        let [(_, asha), (_, shop)] = [11, 12].map(|seed| open(bank, "Asha", seed, 1_000, 1));
+        let sheet =
+            bank.ok("/v1/vouchers", &json!({ "account": asha, "count": 2, "each_minor": 100 }));
+        let printed = bank.ok(&format!("/v1/vouchers/{}/print", sheet["sheet"]), &json!({}));
+        let [first, second] =
+            [0, 1].map(|at| json!({ "account": shop, "code": printed["vouchers"][at]["code"] }));
+        clock.offset().unwrap().set_skew((365 * DAY).cast_signed());
+        bank.ok("/v1/vouchers/take", &first);
+        clock.offset().unwrap().set_skew(0);
+        second
+    });
+    let (second, clock) = (printed.await, gateway.clock.clone());
+    gateway.stop().await;
+
+    // No gateway runs until after the last day.
+    clock.offset().unwrap().advance((40 * DAY).try_into().unwrap());
+    let (gateway, _) = Running::start_by(&home, Desk::default(), None, clock).await;
+    let taken = gateway.with(move |bank| {
+        advance(bank, 3_600);
+        bank.ok("/v1/vouchers/take", &second);
+        audited(bank);
+    });
+    taken.await;
+    gateway.stop().await;
 }

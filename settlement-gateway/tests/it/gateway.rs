@@ -32,6 +32,7 @@ pub struct Running {
     people: Option<String>,
     /// Where the clients of an earlier system ask.
     pub earlier: Option<String>,
+    pub clock: Clock,
     stop: oneshot::Sender<()>,
     task: JoinHandle<()>,
 }
@@ -45,7 +46,7 @@ pub fn init(dir: &Path) -> Home {
 
 impl Running {
     pub async fn start(home: &Home) -> Self {
-        Self::start_with(home, None, Desk::default(), None).await
+        Self::start_with(home, None, Desk::default(), None, Clock::movable()).await
     }
 
     /// With an address for people, and one for the staff, that can have passkeys. The page is none that any browser would run.
@@ -60,6 +61,16 @@ impl Running {
 
     /// The same, which answers the clients of an earlier system, too.
     pub async fn start_for(home: &Home, desk: Desk, earlier: Option<&str>) -> (Self, Api) {
+        Self::start_by(home, desk, earlier, Clock::movable()).await
+    }
+
+    /// The same, with a clock that the test has set.
+    pub async fn start_by(
+        home: &Home,
+        desk: Desk,
+        earlier: Option<&str>,
+        clock: Clock,
+    ) -> (Self, Api) {
         let page = home.dir().join("page");
         std::fs::create_dir_all(&page).unwrap();
         for (name, text) in [("index.html", ""), ("hundi.wasm", ""), ("keeper.js", "\"THE SET\"")] {
@@ -69,7 +80,7 @@ impl Running {
         let url = Some(format!("http://localhost:{}", address.port()));
         let desk = Desk { url: Some(DESK.to_owned()), ..desk };
         let running =
-            Self::start_with(home, Some(People { address, url, page }), desk, earlier).await;
+            Self::start_with(home, Some(People { address, url, page }), desk, earlier, clock).await;
         let people = Api::new(running.people.clone().unwrap(), String::new());
         (running, people)
     }
@@ -79,8 +90,9 @@ impl Running {
         people: Option<People>,
         desk: Desk,
         earlier: Option<&str>,
+        clock: Clock,
     ) -> Self {
-        let application = build(home, people, desk, earlier).await;
+        let application = build(home, people, desk, earlier, &clock).await;
         let earlier = application.earlier().next().map(|(_, address)| format!("http://{address}"));
         let people = application.people().map(str::to_owned);
         let address = application.address().to_string();
@@ -92,7 +104,7 @@ impl Running {
             };
             application.run(stopped).await.unwrap();
         });
-        Self { api, address, people, earlier, stop, task }
+        Self { api, address, people, earlier, clock, stop, task }
     }
 
     pub async fn stop(self) {
@@ -141,6 +153,7 @@ async fn build(
     people: Option<People>,
     desk: Desk,
     earlier: Option<&str>,
+    clock: &Clock,
 ) -> Application {
     let store = place(home).await;
     loop {
@@ -148,7 +161,7 @@ async fn build(
         let earlier =
             earlier.and_then(|it| Earlier::at(&format!("{it}=127.0.0.1:0"))).into_iter().collect();
         let config = Config { people, earlier, desk, store, ..Config::new(home.clone()) };
-        match app::build_with_clock(config, Clock::movable()).await {
+        match app::build_with_clock(config, clock.clone()).await {
             Ok(application) => return application,
             Err(error) if format!("{error}").contains("in use by process") => {
                 tokio::time::sleep(Duration::from_millis(20)).await;

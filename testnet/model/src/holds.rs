@@ -1,7 +1,8 @@
 //! Held shares: two people pay one bill, in two attempts at most, and two gateways pass it on or return it.
 //!
 //! A share may land at any time after its attempt began, also after a refusal and after the date. A gateway reads the books, then the
-//! terms, then asks for one transfer after another; it may crash anywhere, and its clock may be ahead of the books. Terms may be lost.
+//! terms, then asks for one transfer after another; it may crash anywhere, and its clock may be ahead of the books. Terms may be lost:
+//! then nothing moves.
 //! The books take no reference twice, and overdraw no account.
 
 use stateright::{Model, Property};
@@ -12,8 +13,10 @@ pub const ONCE: &str = "a bill is paid once";
 pub const WHOLE: &str = "the sum is passed on only with all shares, and none of them returns";
 /// The law that a refusal which was answered stands.
 pub const STANDS: &str = "who has heard that all returns is not overtaken";
-/// The law that nothing stays in a pot.
+/// The law that nothing stays in a pot that has terms.
 pub const EMPTIED: &str = "after the date one look empties a pot";
+/// The law that missing information moves no money.
+pub const FROZEN: &str = "lost terms move nothing";
 
 /// What may be wrong with the rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,8 +27,10 @@ pub enum Bug {
     SumOfAttempt,
     /// A gateway reads the terms before the books.
     TermsFirst,
-    /// Money whose terms are lost waits for them.
-    WaitsForTerms,
+    /// Money waits for a refusal, also after the date.
+    NeverExpires,
+    /// Money whose terms are lost returns.
+    ReturnsWithoutTerms,
 }
 
 /// The model.
@@ -133,7 +138,11 @@ impl Holds {
                     if self.bug == Some(Bug::SumOfAttempt) { books.is_passed } else { is_paid };
                 let stands =
                     terms == Terms::Agreed && !is_paid && !books.shares.contains(&Share::Returned);
-                let waits = terms == Terms::Lost && self.bug == Some(Bug::WaitsForTerms);
+                let waits = match terms {
+                    Terms::Lost => self.bug != Some(Bug::ReturnsWithoutTerms),
+                    Terms::Agreed => self.bug == Some(Bug::NeverExpires),
+                    _ => false,
+                };
                 if stands && books.shares == [Share::InTime; 2] {
                     Gateway::Passes(at)
                 } else if books.is_passed || waits || stands && !books.is_late && !is_ahead {
@@ -175,7 +184,17 @@ impl Holds {
             self.go_on(&mut world, 0, false);
         }
         let attempt = world.attempts[at];
-        attempt.is_passed || !attempt.shares.iter().any(|it| it.is_in())
+        attempt.is_passed
+            || attempt.terms == Terms::Lost
+            || !attempt.shares.iter().any(|it| it.is_in())
+    }
+
+    /// Whether a gateway that looks at the first attempt now leaves it alone, if its terms are lost.
+    fn is_frozen(&self, world: &World) -> bool {
+        let mut world = world.clone();
+        world.gateways[0] = Gateway::Reads(0, world.attempts[0], world.is_paid());
+        self.go_on(&mut world, 0, true);
+        world.attempts[0].terms != Terms::Lost || world.gateways[0] == Gateway::Idle
     }
 }
 
@@ -191,7 +210,10 @@ impl Model for Holds {
         for (at, attempt) in world.attempts.iter().enumerate() {
             if attempt.terms == Terms::NotYet {
                 actions.extend(
-                    (at == 0 || world.attempts[0].seemed_over).then_some(Happening::Begins(at)),
+                    (at == 0
+                        || world.attempts[0].seemed_over
+                        || world.attempts[0].terms == Terms::Lost)
+                        .then_some(Happening::Begins(at)),
                 );
                 continue;
             }
@@ -245,6 +267,7 @@ impl Model for Holds {
             Property::always(EMPTIED, |model: &Self, world| {
                 (0..2).all(|at| model.is_emptied(world, at))
             }),
+            Property::always(FROZEN, |model: &Self, world| model.is_frozen(world)),
             Property::sometimes(
                 "all shares return, and the second attempt pays",
                 |_, world: &World| {

@@ -248,7 +248,12 @@ impl Experiment {
     fn look(&mut self) -> Result<()> {
         for pot in self.bank()?.pots().collect::<Vec<_>>() {
             let (held, standing) = self.read(pot)?;
-            self.on_the_way.extend(held.due(self.register.get(&pot), standing));
+            let due = held.due(self.register.get(&pot), standing);
+            ensure!(
+                self.register.contains_key(&pot) || due.is_empty(),
+                "money moves without terms"
+            );
+            self.on_the_way.extend(due);
         }
         Ok(())
     }
@@ -279,6 +284,12 @@ impl Experiment {
             }
             self.world.pass(1_000);
             self.look()?;
+            // An operator voids what is frozen.
+            for pot in self.bank()?.pots().collect::<Vec<_>>() {
+                if !self.register.contains_key(&pot) {
+                    self.on_the_way.extend(self.read(pot)?.0.voiding());
+                }
+            }
         }
         let facts = self.world.facts();
         self.world.audit(&facts);

@@ -264,6 +264,10 @@ pub(super) async fn accept(
         if found.standing != Standing::Open {
             return Err(over(found.state()));
         }
+        // Bank time may lag, but a share counts only if it is dated before the deadline.
+        if app.clock.now() >= hold.until {
+            return Err(over(Answered::Expired));
+        }
         me.account(Some(&CustomerId(share.account).to_string()))?;
         check_open(app, CustomerId(hold.to)).await?;
         app.bank.handle(vec![Input::OpenCustomer { customer: pot.account() }]).await?;

@@ -9,7 +9,7 @@ use crate::service::command::Call;
 use crate::service::customer::{Me, open_account};
 use crate::service::money::operate;
 use crate::service::risk::reviews::flag;
-use crate::service::{Service, accounts, amount, random, transfers};
+use crate::service::{Service, accounts, amount, holds, random, transfers};
 use crate::wire::vouchers::{Answers, HandedIn, TakeVoucher, Taken};
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::Standing;
@@ -148,6 +148,10 @@ async fn sheet_of(
         .filter(|it| (1..=it.count).contains(&place)))
 }
 
+async fn has_frozen_holds(app: &Service) -> Result<bool, Problem> {
+    Ok(!holds::frozen(app).await?.is_empty())
+}
+
 /// Answers the claims that a phone brings, its own or those of others; and tells it of its vouchers that came a second time. What
 /// is no claim on this bank gets no answer.
 pub(crate) async fn claims(
@@ -175,6 +179,8 @@ pub(crate) async fn claims(
                 .map(|it| it.customer)
         });
         let outcome = match (sheet_of(app, number).await?, shop.await?) {
+            // Its money may be frozen. Without an answer, the phone brings the claim again.
+            (None, _) if has_frozen_holds(app).await? => continue,
             (None, _) => Outcome::Stopped,
             (_, None) => Outcome::NoAccount,
             (Some(sheet), Some(to)) => {
@@ -272,8 +278,15 @@ async fn shown(app: &Service, text: &str, who: [String; 2]) -> Result<(Sheet, u1
         .and_then(|it| it.verify(&trust, app.number).map(|()| it))
         .map_err(unfit)?;
     let Code::Paper(voucher, _) = code else { return Err(unfit(Unfit::OtherShop)) };
-    let sheet = sheet_of(app, voucher.number).await?.ok_or_else(|| refusal(Outcome::Stopped))?;
-    Ok((sheet, voucher.number.place))
+    match sheet_of(app, voucher.number).await? {
+        Some(sheet) => Ok((sheet, voucher.number.place)),
+        None if has_frozen_holds(app).await? => {
+            let detail =
+                "the bank is restoring its records of vouchers: keep this one, and try again later";
+            Err(Problem::conflict(detail).because("voucher-frozen"))
+        }
+        None => Err(refusal(Outcome::Stopped)),
+    }
 }
 
 fn refusal(outcome: Outcome) -> Problem {

@@ -2,8 +2,9 @@
 
 use super::customer;
 use crate::client::Api;
-use crate::command_line::{Process, connect, json};
-use crate::gateway::{Running, audited, balance, init, open, place, until};
+use crate::command_line::{Process, command, connect, json};
+use crate::desk::{agree, deed, member};
+use crate::gateway::{DAY, Running, advance, audited, balance, init, open, place, until};
 use hundi_gateway::app::register_file;
 use hundi_gateway::register::drawers::Drawer;
 use hundi_gateway::store::open_both;
@@ -165,7 +166,7 @@ async fn what_cannot_be_collected_is_refused_with_its_cause() {
 
 /// Nobody asks the bank anything about the hold: it finds the money in its books.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_gateway_that_starts_returns_what_has_lapsed_and_what_has_lost_its_terms() {
+async fn a_gateway_that_starts_returns_what_has_lapsed_and_freezes_what_has_lost_its_terms() {
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
     let (gateway, people) = Running::start_for_people(&home).await;
@@ -178,6 +179,8 @@ async fn a_gateway_that_starts_returns_what_has_lapsed_and_what_has_lost_its_ter
             all[1].0.ok(&request(&all[1].0, "accept"), &json!({}));
         }
         assert_eq!(balances(bank, &all), [1_000, 400, 1_000]);
+        let void = format!("/v1/holds/{}/void", Pot::new(&[0xee; 16], 0).account());
+        assert_eq!(bank.post(&void, &json!({})).1["code"], "not-frozen");
         all.map(|(_, account)| account)
     });
     let [_, ravi, _] = accounts.await;
@@ -195,8 +198,22 @@ async fn a_gateway_that_starts_returns_what_has_lapsed_and_what_has_lost_its_ter
     aged.await.unwrap();
     let gateway = Running::start(&home).await;
     let returned = gateway.with(move |bank| {
+        until(bank, &format!("/v1/accounts/{ravi}"), |it| it["balance_minor"] == 600);
+        advance(bank, 40 * DAY);
         until(bank, &format!("/v1/accounts/{ravi}"), |it| it["balance_minor"] == 800);
-        assert_eq!(bank.read("/v1/holds")["holds"].as_array().unwrap().len(), 1);
+        let frozen = Pot::new(&[0xee; 16], 0).account().to_string();
+        let listed =
+            json!([{ "account": frozen, "currency": "INR", "held_minor": 200, "hold": null }]);
+        assert_eq!(
+            (&bank.read("/v1/holds")["holds"], &bank.read("/v1/status")["frozen_holds"]),
+            (&listed, &json!(1))
+        );
+
+        let [one, other] = ["meera", "sita"].map(|login| member(bank, login, "admin"));
+        let asked = deed(&one, &format!("/v1/holds/{frozen}/void"), json!({}), "no backup has it");
+        assert_eq!((&asked["state"], balance(bank, &ravi)), (&json!("waits"), 800));
+        assert_eq!((agree(&other, &asked).0, balance(bank, &ravi)), (200, 1_000));
+        assert_eq!(bank.read("/v1/status")["frozen_holds"], 0);
         audited(bank);
     });
     returned.await;
@@ -204,7 +221,7 @@ async fn a_gateway_that_starts_returns_what_has_lapsed_and_what_has_lost_its_ter
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn rebuilt_books_have_the_sums_that_were_passed_on_and_return_what_was_held() {
+async fn rebuilt_books_have_the_sums_that_were_passed_on_and_freeze_what_was_held() {
     let parent = tempfile::tempdir().unwrap();
     let (dir, file) = (parent.path().join("bank"), parent.path().join("accounts.json"));
     let (gateway, people) = Running::start_for_people(&init(&dir)).await;
@@ -229,9 +246,20 @@ async fn rebuilt_books_have_the_sums_that_were_passed_on_and_return_what_was_hel
         let records = parent.path().join("records");
         std::fs::write(&records, hundi_node::container::encode([]).unwrap()).unwrap();
         let [records, file] = [&records, &file].map(|it| it.to_str().unwrap());
-        assert_eq!(json(&dir, &["rebuild", records, "--accounts", file])["missing"], json!([]));
+        let rebuilt =
+            command(&dir, &["--json", "rebuild", records, "--accounts", file]).output().unwrap();
+        let report: Value = serde_json::from_slice(&rebuilt.stdout).unwrap();
+        let frozen = Pot::new(&[0xee; 16], 0).account().to_string();
+        assert_eq!((rebuilt.status.code(), &report["missing"]), (Some(1), &json!([])));
+        assert_eq!(
+            report["frozen_holds"],
+            json!([{ "account": frozen, "currency": "INR", "held_minor": 300 }])
+        );
         let (_process, bank) = (Process::start(&dir), connect(&dir));
-        until(&bank, "/v1/holds", |it| it["holds"] == json!([]));
+        assert_eq!(json(&dir, &["hold", "list"])["holds"][0]["account"], frozen);
+        for _ in 0..2 {
+            json(&dir, &["hold", "void", &frozen]);
+        }
         assert_eq!(balances(&bank, &all), [1_500, 800, 700]);
         assert_eq!(bank.read("/v1/accounts")["accounts"].as_array().unwrap().len(), 3);
         audited(&bank);

@@ -138,8 +138,9 @@ async fn a_held_payment_returns_when_it_is_refused_taken_back_or_forgotten() {
 
         // Nobody looks at it, or asks for it.
         let body =
-            json!({ "to": two.accounts[1], "amount_minor": 900, "may_wait": true, "wait_s": 2 });
+            json!({ "to": two.accounts[1], "amount_minor": 900, "may_wait": true, "wait_s": 600 });
         two.asha.move_by("c", "/v1/payments", &body);
+        crate::gateway::advance(bank, 600);
         let events =
             until(&two.asha, "/v1/events", |it| it.to_string().contains("payment.expired"));
         let forgotten = events["events"]

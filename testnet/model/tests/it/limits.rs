@@ -63,7 +63,8 @@ fn held_shares_are_passed_on_or_returned_once_in_every_state() {
         (holds::Bug::OnePotForAll, holds::WHOLE),
         (holds::Bug::SumOfAttempt, holds::ONCE),
         (holds::Bug::TermsFirst, holds::STANDS),
-        (holds::Bug::WaitsForTerms, holds::EMPTIED),
+        (holds::Bug::NeverExpires, holds::EMPTIED),
+        (holds::Bug::ReturnsWithoutTerms, holds::FROZEN),
     ] {
         breaks(Holds { bug: Some(bug) }, law);
     }
