@@ -387,12 +387,9 @@ async fn pay_online(State(app): App, User(me): User, body: Fields) -> Answer {
     let paid =
         apps::pay_online(&app, &me, &key, account(body.text("receiver_id"), "no-payee")?, minor)
             .await?;
-    let (status, message) = match apps::arrived(&paid) {
-        Ok(()) => ("settled", "Payment sent".to_owned()),
-        Err(held) => ("pending_offline", format!("Payment sent — {}", held.spelled().detail)),
-    };
+    apps::arrived(&paid)?;
     Ok(Json(
-        json!({ "status": status, "transaction_id": payment_id(&paid.id), "receiver_credited": status == "settled", "message": message }),
+        json!({ "status": "settled", "transaction_id": payment_id(&paid.id), "receiver_credited": true, "message": "Payment sent" }),
     ))
 }
 

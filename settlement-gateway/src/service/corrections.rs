@@ -52,6 +52,10 @@ async fn close(Call { app, at: account, .. }: Call) -> Result<Account, Problem> 
             "were paid with its tokens: wait for the shops, 30 days at most",
         ),
         (in_sheets, "are set aside for its vouchers or tokens: stop their sheets first"),
+        (
+            super::holds::paid_in(&app, customer).await?,
+            "are held for its payments or bills, and may return: wait for them",
+        ),
         (held.balance_minor, "are on it: pay them out first"),
         (
             held.reserved_minor,

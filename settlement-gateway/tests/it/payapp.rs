@@ -349,11 +349,11 @@ async fn the_banks_rules_hold_and_refuse_at_this_door_too() {
         rule("hold");
         let none = "The bank's rules allow no tokens just now: ask your bank";
         asha.refused("/api/tokens/request", &json!({}), 403, none);
-        let (paid, blob) = (asha.pay(&shop, 200.0), asha.blob(&shop, 150.0));
-        assert_eq!(
-            (&paid["status"], &paid["receiver_credited"]),
-            (&json!("pending_offline"), &json!(false))
-        );
+        // The app would show a receipt for any success.
+        let refused = asha.ask("POST", "/api/payments/online", &online(&shop, 200.0));
+        assert_eq!((refused.0, bank.booked(&asha)), (403, 200_000), "{}", refused.1);
+        assert!(asha.sync(&asha.blob(&shop, 200.0)).starts_with("pending"));
+        let blob = asha.blob(&shop, 150.0);
         for app in [&asha, &asha, &shop] {
             assert_eq!(
                 app.sync(&blob),

@@ -159,7 +159,8 @@ pub(crate) async fn pay_online(
     {
         return Err(no_funds());
     }
-    match pay(app, me, reference, (purse.account, to), minor).await {
+    // The app shows a receipt for every success, so this payment must not wait for a review.
+    match pay_with(app, me, reference, (purse.account, to), minor, false).await {
         Err(refused) if refused.is_because("funds") || refused.is_because("tier") => {
             if minor > purse.balance() {
                 return Err(no_funds());
@@ -191,6 +192,17 @@ async fn pay(
     (from, to): (CustomerId, CustomerId),
     minor: u64,
 ) -> Result<Payment, Problem> {
+    pay_with(app, payer, reference, (from, to), minor, true).await
+}
+
+async fn pay_with(
+    app: &Arc<Service>,
+    payer: &Me,
+    reference: [u8; 16],
+    (from, to): (CustomerId, CustomerId),
+    minor: u64,
+    may_wait: bool,
+) -> Result<Payment, Problem> {
     let command = COMMANDS
         .iter()
         .find(|it| it.path == "/v1/payments")
@@ -201,7 +213,7 @@ async fn pay(
         at: String::new(),
         number: Some(reference),
     };
-    let body = json!({ "from": from.to_string(), "to": to.to_string(), "amount_minor": minor, "may_wait": true });
+    let body = json!({ "from": from.to_string(), "to": to.to_string(), "amount_minor": minor, "may_wait": may_wait });
     serde_json::from_slice(&calls::attempt(command, call, body.to_string().into()).await?)
         .map_err(Problem::defect)
 }

@@ -4,7 +4,7 @@
 use crate::problem::Problem;
 use crate::register::feed::Notice;
 use crate::register::holds::{self, Hold, Share};
-use crate::register::{counter, risk};
+use crate::register::{counter, details, risk};
 use crate::service::books::held;
 use crate::service::customer::open_account;
 use crate::service::holds::{Found, find, settle};
@@ -182,6 +182,11 @@ pub(super) async fn decide(
         return Err(Problem::conflict(
             "the payee's account was closed: refuse the payment, and it returns",
         ));
+    }
+    let payer = CustomerId(hold.by);
+    if app.registered(move |register| details::paused(register, &payer)).await?.is_some() {
+        let detail = "the payer's account is paused: resume it first, or refuse the payment";
+        return Err(Problem::conflict(detail).because("paused"));
     }
     let Some(operation) = hold.terms().and_then(|terms| held.releasing(&terms, reference)) else {
         return Ok(());

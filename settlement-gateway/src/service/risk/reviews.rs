@@ -3,13 +3,17 @@
 use super::{follow, held};
 use crate::problem::Problem;
 use crate::register::{details, risk};
+use crate::service::asker::Asker;
 use crate::service::command::{Call, Command, act, change, find, read};
+use crate::service::judge;
 use crate::service::{Service, accounts, parse, transfers};
 use crate::store::StoreError;
+use crate::wire::deeds::Waits;
 use crate::wire::risk::{Mark, Matter, Review, Reviewed, Reviews, State};
 use crate::wire::staff::Role::{Reviewer, Support};
 use hundi_journal::account::CustomerId;
 use hundi_ledger::id::Hash;
+use hundi_node::money::parse_currency;
 use hundi_node::pasted;
 use serde::Deserialize;
 use std::cmp::Reverse;
@@ -30,7 +34,8 @@ pub(super) fn commands() -> Vec<Command> {
             "/v1/reviews/{id}/clear",
             "Find nothing wrong: a held payment is paid.",
             |call| close(call, State::Cleared),
-        ),
+        )
+        .judged_by(|app, asker, id, _| Box::pin(is_large(app, asker, id))),
         act(
             Reviewer,
             "/v1/reviews/{id}/confirm",
@@ -220,6 +225,16 @@ async fn payment(app: &Service, account: CustomerId, id: &str) -> Result<Reviewe
     let (id, currency, amount_minor) = found
         .ok_or_else(|| Problem::not_found("this account has made or received no such payment"))?;
     Ok(Reviewed { id, currency, amount_minor, to: None, to_name: None })
+}
+
+/// Releasing a held payment moves its sum, so a large one takes a second person.
+async fn is_large(app: &Service, asker: &Asker, id: &str) -> Result<Option<Waits>, Problem> {
+    let review = one(app, id).await?;
+    let Some(paid) = review.payment.filter(|_| review.matter == Matter::Held) else {
+        return Ok(None);
+    };
+    let currency = parse_currency(&paid.currency).map_err(Problem::conflict)?;
+    Ok((paid.amount_minor > judge::most(app, asker.role(), currency)).then_some(Waits::Sum))
 }
 
 /// What was found of a dispute or flag can be changed later; money that has moved stays where it is.

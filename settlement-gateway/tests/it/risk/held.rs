@@ -190,3 +190,45 @@ async fn of_two_who_decide_at_once_one_does_and_few_payments_wait() {
     })
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_held_payment_passes_no_guard() {
+    at_a_bank(|bank, people| {
+        let two = Two::new(bank, &people);
+        let on_payer = |what: &str, body: Value| {
+            bank.post(&format!("/v1/accounts/{}/{what}", two.accounts[0]), &body)
+        };
+        on_payer("fund", json!({ "amount_minor": 1_990_000 }));
+        let holder = bank.read(&format!("/v1/holders?account={}", two.accounts[0]));
+        bank.ok(
+            &format!("/v1/holders/{}/tier", text(&holder["holders"][0]["holder"])),
+            &json!({ "tier": 2 }),
+        );
+        let all = json!({ "to": two.accounts[1], "amount_minor": 2_000_000, "may_wait": true });
+        let (status, held) = two.asha.move_by("a", "/v1/payments", &all);
+        assert_eq!((status, two.balances(bank)), (202, [0, 0]), "{held}");
+
+        let (status, refused) = on_payer("close", json!({}));
+        assert!(
+            status == 409 && text(&refused["detail"]).contains("are held for its payments"),
+            "{refused}"
+        );
+        on_payer("pause", json!({}));
+        assert_eq!(close(bank, &held, "clear").1["code"], "paused");
+        on_payer("resume", json!({}));
+
+        let [rita, sita] = ["rita", "sita"].map(|login| member(bank, login, "reviewer"));
+        let asked = deed(
+            &rita,
+            &format!("/v1/reviews/{}/clear", text(&held["id"])),
+            json!({}),
+            "she called",
+        );
+        assert_eq!((&asked["state"], two.balances(bank)), (&json!("waits"), [0, 0]));
+        assert_eq!(
+            (crate::desk::agree(&sita, &asked).0, two.balances(bank)),
+            (200, [0, 2_000_000])
+        );
+    })
+    .await;
+}
