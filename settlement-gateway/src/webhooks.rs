@@ -93,6 +93,9 @@ impl Known {
             (self.seen.map_or(After::Now, After::Cursor), BTreeSet::new());
         loop {
             let part = feed::read(app, Wanted::default(), after, EVENTS_MAX).await?;
+            if part.events.iter().any(|it| it.kind == RESTORED) {
+                self.idle.clear();
+            }
             touched.extend(
                 part.events
                     .into_iter()

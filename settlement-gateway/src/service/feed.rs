@@ -30,7 +30,9 @@ const EVENTS: usize = 100;
 pub(crate) const EVENTS_MAX: usize = 1_000;
 /// Events of the journal that are looked at for one answer: some tell nothing.
 const LOOKED_AT_MAX: u64 = 20_000;
-/// The type of the event that says where to go on with a cursor of other books.
+/// The account under which the register indexes events for all customers.
+const EVERYBODY: CustomerId = CustomerId(*b"every customer..");
+/// The type of the event that announces a restore. It also says where to go on with a cursor of other books.
 pub(crate) const RESTORED: &str = "books.restored";
 
 /// All types of events.
@@ -105,7 +107,7 @@ impl Wanted {
         }
         let Some(own) = &self.whose else { return Some(event) };
         event.accounts.retain(|it| it.parse().is_ok_and(|it| own.contains(&it)));
-        Some(event).filter(|it| !it.accounts.is_empty())
+        Some(event).filter(|it| !it.accounts.is_empty() || it.kind == RESTORED)
     }
 }
 
@@ -219,7 +221,9 @@ impl Found {
 
     fn in_register(&mut self, register: &dyn Register) -> Result<(), StoreError> {
         let own = self.wanted.whose.clone();
-        for account in own.map_or(vec![None], |own| own.into_iter().map(Some).collect()) {
+        for account in
+            own.map_or(vec![None], |own| own.into_iter().chain([EVERYBODY]).map(Some).collect())
+        {
             let kept = feed::after(register, account.as_ref(), self.from.sequence)?;
             self.ends(kept.get(PART - 1).map(Cursor::of));
             kept.iter().for_each(|event| self.add(Some(event)));

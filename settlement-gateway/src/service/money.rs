@@ -104,12 +104,17 @@ async fn move_now(app: &Service, me: &Customer, paid: &Transfer) -> Result<Optio
 async fn repeated(app: &Service, paid: &Transfer) -> Result<Payment, Problem> {
     let before = transfers::read(app, paid.reference).await?;
     let ends = [&before.from, &before.to] == [&paid.from.to_string(), &paid.to.to_string()];
-    if ends && before.amount_minor == paid.amount.minor() && before.memo == paid.memo {
+    if ends && is_same(&before, paid.amount.minor(), paid.memo.as_deref()) {
         return Ok(before);
     }
     let sum = show(before.amount_minor, paid.currency);
     let memo = before.memo.map(|memo| format!(" for \"{memo}\"")).unwrap_or_default();
     Err(key_used(&format!("has paid {sum} to {}{memo}", before.to_name)))
+}
+
+/// Whether a retry names the sum and memo of a payment. A memo that is not stored is not compared: a restore may have lost it.
+pub(super) fn is_same(before: &Payment, minor: u64, memo: Option<&str>) -> bool {
+    before.amount_minor == minor && before.memo.as_deref().is_none_or(|stored| Some(stored) == memo)
 }
 
 /// Has the bank take `items` and move money, with nothing in between. What it is for and the slip's number are noted first, so that nothing is on a statement without

@@ -2,6 +2,8 @@
 
 use crate::client::Api;
 use crate::command_line::{Process, command, connect, init, json, json_with};
+use crate::counter::customer;
+use crate::events::{all, text};
 use crate::gateway::{balance, open, until};
 use serde_json::{Value, json};
 use std::fs;
@@ -432,4 +434,67 @@ fn a_backup_is_made_while_the_gateway_runs_and_becomes_a_stopped_bank() {
     assert!(bank.goes_on(&connect(&dir), "the newest"));
     let _: Value = connect(&dir).read("/v1/books");
     assert_eq!(process.stop(), Some(0));
+}
+
+#[test]
+fn after_a_restore_retries_get_their_first_answer_and_customers_are_told() {
+    let parent = tempfile::tempdir().unwrap();
+    let [dir, page, backup, operations] =
+        ["bank", "page", "backup", "operations"].map(|it| parent.path().join(it));
+    fs::create_dir(&page).unwrap();
+    for name in ["index.html", "hundi.wasm", "keeper.js"] {
+        fs::write(page.join(name), "\"THE SET\"").unwrap();
+    }
+    let [page, backup, operations] = [&page, &backup, &operations].map(|it| it.to_str().unwrap());
+    let address = crate::command_line::unused();
+    let settings =
+        [("HUNDI_GATEWAY_OPERATIONS_FILE", operations), ("HUNDI_GATEWAY_PEOPLE_PAGE", page)];
+    let start = || Process::start_with(&dir, &["--people", &address], &settings);
+    init(&dir);
+    let (process, bank) = (start(), connect(&dir));
+    let people = Api::new(format!("http://{address}"), String::new());
+    let [(asha, from), (shop, to)] =
+        [0, 1].map(|it| customer(&bank, &people, "Asha", &format!("98765 4321{it}"), 1_000));
+    let request = shop.move_by("r", "/v1/requests", &json!({ "from": from, "amount_minor": 44 })).1;
+    let request = format!("/v1/requests/{}", text(&request["id"]));
+    let cursor = shop.read("/v1/events?after=now")["next"].clone();
+    json(&dir, &["backup", backup]);
+
+    let pay = |minor: u64| {
+        asha.move_by(
+            "k",
+            "/v1/payments",
+            &json!({ "to": to, "amount_minor": minor, "memo": "Order 77" }),
+        )
+    };
+    let first = pay(77).1;
+    asha.ok(&format!("{request}/accept"), &json!({}));
+    let sheet = bank.ok("/v1/vouchers", &json!({ "account": from, "count": 1, "each_minor": 100 }));
+    let printed = bank.ok(&format!("/v1/vouchers/{}/print", sheet["sheet"]), &json!({}));
+    let newer = format!("{backup}-newer");
+    json(&dir, &["backup", &newer]);
+    assert_eq!(process.stop(), Some(0));
+    ["journal", "store"].iter().for_each(|gone| fs::remove_dir_all(dir.join(gone)).unwrap());
+    fs::remove_file(dir.join("register.sqlite")).unwrap();
+    json(&dir, &["rebuild", "--from-backup", backup]);
+    let rebuilt = command(&dir, &["rebuild", "--operations", operations]).output().unwrap();
+    assert_eq!(rebuilt.status.code(), Some(1));
+    assert!(
+        String::from_utf8_lossy(&rebuilt.stdout).contains("FROZEN       1.00 INR"),
+        "{rebuilt:?}"
+    );
+
+    let process = start();
+    let (status, again) = pay(77);
+    assert_eq!((status, &again["id"], pay(78).0), (200, &first["id"], 422), "{again}");
+    assert_eq!(shop.read(&request)["state"], "paid");
+    assert!(all(&shop, text(&cursor), 100).iter().any(|it| it["type"] == "books.restored"));
+    let take =
+        || shop.post("/v1/vouchers/take", &json!({ "code": printed["vouchers"][0]["code"] }));
+    assert_eq!(take().1["code"], "voucher-frozen");
+
+    assert_eq!(process.stop(), Some(0));
+    json(&dir, &["rebuild", "--register", &newer]);
+    let _process = start();
+    assert_eq!((take().0, balance(&connect(&dir), &to)), (200, 1_221));
 }

@@ -135,7 +135,7 @@ async fn paid_before(
         if is_own(me, &before.from)
             && is_payer
             && is_payee
-            && (before.amount_minor, &before.memo) == (body.amount_minor, &memo)
+            && crate::service::money::is_same(&before, body.amount_minor, memo.as_deref())
         {
             return Ok(Some(before));
         }

@@ -161,13 +161,13 @@ async fn show(Call { app, by: me, at: id, .. }: Call) -> Result<Request, Problem
 pub(crate) async fn waiting(app: &Service, account: CustomerId) -> Result<Requests, Problem> {
     let found = move |register: &dyn Register| counter::requests(register, &account, REQUESTS_MAX);
     let mut requests = shares::open_shares(app, account).await?;
-    requests.retain(|it| it.state == Answered::Open);
     for request in app.registered(found).await? {
         if request.payer == account && request.state == "open" && request.expires > app.clock.now()
         {
             requests.push(as_seen(app, request, true).await?);
         }
     }
+    requests.retain(|it| it.state == Answered::Open);
     requests.sort_by_key(|it| Reverse(it.at));
     Ok(Requests { requests, next: None })
 }
@@ -183,6 +183,8 @@ async fn as_seen(app: &Service, request: Held, incoming: bool) -> Result<Request
     let name = open_account(app, other).await?.map(|row| row.name).unwrap_or_default();
     let state = match &*request.state {
         "paid" => Answered::Paid,
+        // After a restore, the register may be older than the books.
+        "open" if transfers::made(app, request.id).await?.is_some() => Answered::Paid,
         "declined" => Answered::Declined,
         "withdrawn" => Answered::Withdrawn,
         _ if request.expires <= app.clock.now() => Answered::Expired,

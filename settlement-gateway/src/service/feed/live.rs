@@ -55,6 +55,11 @@ fn locked<T>(held: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl Inbox {
+    fn invalidate(&self) {
+        *locked(&self.waiting) = None;
+        self.bell.notify_one();
+    }
+
     fn put(&self, event: &Arc<Event>) {
         let mut waiting = locked(&self.waiting);
         match &mut *waiting {
@@ -93,6 +98,11 @@ async fn tell(app: &Service) -> Result<bool, Problem> {
     }
     all.told = Some(part.next);
     for event in part.events.into_iter().map(Arc::new) {
+        if event.kind == super::RESTORED {
+            // Each follower catches up from its own cursor, which may be one of the lost books.
+            all.inboxes.values().flatten().for_each(|inbox| inbox.invalidate());
+            continue;
+        }
         let whose = event.accounts.iter().filter_map(|it| it.parse().ok()).map(Some).chain([None]);
         whose.filter_map(|it| all.inboxes.get(&it)).flatten().for_each(|inbox| inbox.put(&event));
     }

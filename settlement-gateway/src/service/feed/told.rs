@@ -1,6 +1,7 @@
 //! What an event of the journal tells, and whom.
 
 use super::cursor::Cursor;
+use super::{EVERYBODY, RESTORED};
 use crate::own;
 use crate::problem::Problem;
 use crate::recovered::Recovered;
@@ -63,6 +64,7 @@ impl Books {
     pub(super) fn unfound(&self, event: &Decided) -> Vec<(CustomerId, Event)> {
         let Some((.., devices)) = self.what(event) else { return Vec::new() };
         let mut accounts = self.accounts(event, &devices);
+        accounts.extend(matches!(event.change, Change::Restored { .. }).then_some(EVERYBODY));
         event.topics(&self.network, |topic| match topic {
             Topic::Customer(account) => _ = accounts.remove(&account),
             Topic::Author(device) => {
@@ -102,6 +104,7 @@ impl Books {
             Change::CustomerOpened { customer } if Pot::of(customer).is_none() => {
                 Some(("account.opened".to_owned(), customer.to_string(), Vec::new()))
             }
+            Change::Restored { .. } => Some((RESTORED.to_owned(), String::new(), Vec::new())),
             Change::Enrolled { author, .. } => of_device("device.added", *author),
             Change::Frozen { author, .. } => of_device("device.frozen", *author),
             Change::Contradicted { author, proof: Some(_), .. } => {
