@@ -7,7 +7,8 @@ pub use errors::{BuildError, RunError};
 
 use crate::api::{health, router};
 use crate::bank::handle::{AskBankError, BankHandle};
-use crate::bank::keeper::{Loaded, load_with_records};
+use crate::bank::high_water::{HighWater, load_checked};
+use crate::bank::keeper::Loaded;
 use crate::bank::task::{self, BankTaskError};
 use crate::clock::Clock;
 use crate::config::{self, Config};
@@ -23,6 +24,7 @@ use crate::people::{self, Page, People};
 use crate::rebuild::{UNPACKED, has_books, unnamed};
 use crate::register::{Register, if_migrated, recoveries};
 use crate::renewal::Renewer;
+use crate::replication;
 use crate::service::access::Access;
 use crate::service::customer::memory::Counter;
 use crate::service::desk::Desk;
@@ -74,6 +76,7 @@ pub struct Application {
     /// Ends when it is dropped: after everything else.
     monitoring: JoinSet<std::io::Result<()>>,
     operations: Option<Kept>,
+    high_water: Option<Arc<HighWater>>,
 }
 
 /// What has to end, each when what it serves has.
@@ -135,8 +138,10 @@ pub async fn build_with_clock(config: Config, clock: Clock) -> Result<Applicatio
     let monitor = Arc::new(Monitor::new(clock.clone()));
     let monitoring = answer_monitoring(monitoring, &monitor).await?;
     let opened =
-        open_journal(store, &home, &network, number, config.operations_file.clone()).await?;
-    let Opened { journal, register, records, bank: loaded_bank, copied, operations } = opened;
+        open_journal(store, &home, &network, number, config.operations_file.clone(), clock.clone())
+            .await?;
+    let Opened { journal, register, records, bank: loaded_bank, copied, operations, high_water } =
+        opened;
     let is_new = loaded_bank.0.events() == 0;
     // An older copy of the file names older keys: what they sign counts for less than what was signed.
     let installed = loaded_bank.0.certificates();
@@ -175,6 +180,7 @@ pub async fn build_with_clock(config: Config, clock: Clock) -> Result<Applicatio
         Arc::clone(&journal),
         publish,
         Arc::clone(&monitor),
+        high_water.clone(),
     );
     let intake = Intake {
         daemon: daemon.clone(),
@@ -254,6 +260,7 @@ pub async fn build_with_clock(config: Config, clock: Clock) -> Result<Applicatio
         drain,
         monitoring,
         operations,
+        high_water,
     })
 }
 
@@ -266,6 +273,7 @@ struct Opened {
     bank: Loaded,
     copied: Copied,
     operations: Option<Kept>,
+    high_water: Option<Arc<HighWater>>,
 }
 
 /// Whether nothing may be signed before the books have caught up.
@@ -283,11 +291,16 @@ async fn open_journal(
     network: &Network,
     number: BankNumber,
     operations: Option<PathBuf>,
+    clock: Clock,
 ) -> Result<Opened, BuildError> {
     let (dir, people, network) = (journal_dir(home), register_file(home), network.clone());
+    let own = home.dir().to_owned();
     let opened = tokio::task::spawn_blocking(move || {
         let (journal, register) = store::open_both(&place, &dir, &people, network.id())?;
-        let (loaded, records) = load_with_records(&journal, &network, number)?;
+        let high_water =
+            journal.is_shared().then(|| HighWater::open(&own, Arc::clone(&register), clock));
+        let high_water = high_water.transpose()?.map(Arc::new);
+        let (loaded, records) = load_checked(&journal, (&network, number), high_water.as_deref())?;
         let bank = &loaded.0;
         if place != Place::Directory && bank.events() == 0 && has_books(&dir, &network)? {
             return Err(BuildError::Beside(dir));
@@ -319,7 +332,7 @@ async fn open_journal(
             original::mark(dir)?;
         }
         let copied = Copied { since, dir: dir.filter(|_| is_copy) };
-        Ok(Opened { journal, register, records, bank: loaded, copied, operations })
+        Ok(Opened { journal, register, records, bank: loaded, copied, operations, high_water })
     });
     opened.await?
 }
@@ -481,6 +494,9 @@ impl Application {
         let mut intakes = JoinSet::new();
         intakes.spawn(writes::run(Arc::clone(&shared)));
         intakes.spawn(renewer.run());
+        if let Some(high_water) = &self.high_water {
+            intakes.spawn(replication::run(Arc::clone(&shared), Arc::clone(high_water)));
+        }
         intakes.spawn(own::run(Arc::clone(&shared)));
         intakes.spawn(crate::service::holds::run(Arc::clone(&shared)));
         intakes.spawn(crate::service::risk::follow::run(Arc::clone(&shared)));
@@ -528,6 +544,9 @@ impl Application {
             if tokio::time::timeout(drain / FAREWELL_PART, &mut last).await.is_err() {
                 last.abort();
             }
+        }
+        if let Some(high_water) = self.high_water {
+            drop(tokio::time::timeout(drain / FAREWELL_PART, replication::save(high_water)).await);
         }
         home.withdraw_api();
         drop((monitoring, pages));

@@ -1,6 +1,7 @@
 //! The thread that owns the books, and those that work for it.
 
 pub mod handle;
+pub(crate) mod high_water;
 pub mod keeper;
 mod pipeline;
 mod signer;

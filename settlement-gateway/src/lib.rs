@@ -38,6 +38,7 @@ pub mod rebuild;
 mod recovered;
 pub mod register;
 mod renewal;
+mod replication;
 mod service;
 pub mod store;
 pub mod traces;

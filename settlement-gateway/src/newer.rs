@@ -5,6 +5,7 @@
 use crate::operations_file::{Line, Said, last_line};
 use crate::register::{Register, counter, if_migrated};
 use crate::store::StoreError;
+use crate::words::show_moment;
 use hundi_journal::bank::Bank;
 use hundi_journal::fault::Fault;
 use hundi_node::money::{parse_currency, show};
@@ -37,10 +38,21 @@ pub struct Newer {
     /// Whether an operator has said that they are lost.
     #[serde(default)]
     is_lost: bool,
+    /// Number and date of an event that a gateway has seen committed, if the journal has lost it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    high_water: Option<(u64, u64)>,
 }
 
 impl fmt::Display for Newer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some((event, at)) = self.high_water {
+            let cause = "a lagging standby has taken over, or an older copy was restored";
+            return write!(
+                f,
+                "the database has lost events up to number {event}, of {}: {cause}",
+                show_moment(at)
+            );
+        }
         let files: Vec<String> = self.files.iter().map(|it| it.display().to_string()).collect();
         let files = files.join(" and ");
         if self.operations == 0 {
@@ -203,6 +215,15 @@ pub(crate) fn give_up(register: &dyn Register) -> Result<(), StoreError> {
 }
 
 impl Newer {
+    /// The books lack this event, which a gateway has seen committed.
+    pub(crate) fn in_lost_journal(event: u64, at: u64) -> Self {
+        Self {
+            digest: format!("event {event} at {at}"),
+            high_water: Some((event, at)),
+            ..Self::default()
+        }
+    }
+
     /// Whether an operator has said that this is lost.
     pub(crate) fn is_given_up(&self, register: &dyn Register) -> Result<bool, StoreError> {
         Ok(read(register)?.is_some_and(|noted| noted.is_lost && noted.digest == self.digest))

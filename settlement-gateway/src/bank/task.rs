@@ -12,8 +12,9 @@
 //! the bank is loaded anew: at once if that is all there is to it, or at the next start of the gateway, which
 //! stops.
 
+use super::high_water::{HighWater, load_checked};
 use crate::bank::handle::{BankHandle, Decided, Request, Step};
-use crate::bank::keeper::{Keeper, LoadError, Loaded, follow, load_with_records};
+use crate::bank::keeper::{Keeper, LoadError, Loaded, follow};
 use crate::bank::pipeline::{Pipeline, Preparing};
 use crate::bank::signer::{Signing, SigningThread};
 use crate::bank::worker::BrokenDown;
@@ -101,7 +102,14 @@ pub fn start(
     journal: Arc<dyn JournalStore>,
     publish: mpsc::Sender<Vec<Vec<u8>>>,
 ) -> (BankHandle, JoinHandle<Result<(), BankTaskError>>) {
-    start_watched(loaded, Arc::new(keys), journal, publish, Arc::new(Monitor::new(Clock::system())))
+    start_watched(
+        loaded,
+        Arc::new(keys),
+        journal,
+        publish,
+        Arc::new(Monitor::new(Clock::system())),
+        None,
+    )
 }
 
 /// As [`start`]; what the thread does is told to `monitor`.
@@ -111,6 +119,7 @@ pub(crate) fn start_watched(
     journal: Arc<dyn JournalStore>,
     publish: mpsc::Sender<Vec<Vec<u8>>>,
     monitor: Arc<Monitor>,
+    high_water: Option<Arc<HighWater>>,
 ) -> (BankHandle, JoinHandle<Result<(), BankTaskError>>) {
     monitor.begin(tally, &bank);
     let (requests, inbox) = mpsc::channel(REQUESTS_MAX);
@@ -125,6 +134,7 @@ pub(crate) fn start_watched(
         monitor,
         jumps: JumpDetector::new(clock.instant()),
         clock,
+        high_water,
         begun: false,
         batch: Batch::default(),
         signing: None,
@@ -144,6 +154,7 @@ struct Owner {
     monitor: Arc<Monitor>,
     clock: Clock,
     jumps: JumpDetector,
+    high_water: Option<Arc<HighWater>>,
     /// Whether a unit of work has begun.
     begun: bool,
     batch: Batch,
@@ -212,14 +223,29 @@ impl Owner {
                 let journal = Arc::clone(&journal);
                 move |events: &[Event]| journal.write_ahead(events)
             };
-            let append = move |unit: &Unit| journal.append(unit);
+            let high_water = self.high_water.clone();
+            let append = move |unit: &Unit| {
+                journal
+                    .append(unit)
+                    .map(|()| high_water.iter().for_each(|it| it.raise(&unit.events)))
+            };
             let writer = Writer::start(ahead, append, monitor, self.publish.clone());
             let mut writer = writer.map_err(BankTaskError::Thread)?;
             match self.work(&pipeline, &signer, keeper, &mut writer) {
-                Err(BankTaskError::Store(error)) if error.is_passing() => self.load_anew(&error)?,
+                Err(BankTaskError::Store(error)) if self.can_reload_after(&error) => {
+                    // Its last commit must have raised the mark.
+                    drop(writer);
+                    self.load_anew(&error)?;
+                }
                 ended => return ended,
             }
         }
+    }
+
+    /// A journal that was replaced is loaded again only where the high-water mark can then stop the bank.
+    fn can_reload_after(&self, error: &StoreError) -> bool {
+        error.is_passing()
+            || self.high_water.is_some() && matches!(error, StoreError::Replaced { .. })
     }
 
     /// Drops what may not be in the journal, and waits until that answers.
@@ -231,7 +257,7 @@ impl Owner {
         let mut pause = RELOAD_PAUSE_MIN;
         loop {
             thread::sleep(pause);
-            match load_with_records(&self.journal, &network, number) {
+            match load_checked(&self.journal, (&network, number), self.high_water.as_deref()) {
                 Ok(((bank, tally), records)) => {
                     tracing::warn!(events = bank.events(), "the journal is back");
                     self.bank = bank;
@@ -381,6 +407,7 @@ impl Owner {
             for event in &unit.events {
                 follow(&*self.journal, &mut self.bank, event)?;
             }
+            self.high_water.iter().for_each(|it| it.raise(&unit.events));
             self.monitor.follow(&unit.events, &self.bank);
             self.batch.heard.extend(unit.records);
         }

@@ -270,6 +270,12 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
     for (store, why) in &status.writes_refused {
         add("REFUSED   ", &format!("{store} takes no writes: {why}"));
     }
+    if status.asynchronous_standbys {
+        add(
+            "standbys  ",
+            "all are asynchronous: a failover can lose payments. Set `synchronous_standby_names`",
+        );
+    }
     if status.frozen_holds > 0 {
         add(
             "FROZEN    ",

@@ -59,6 +59,7 @@ async fn status(Call { app, .. }: Call) -> Result<Status, Problem> {
         operations_unwritten: app.monitor.unwritten(),
         writes_refused: refused.map(|(store, why)| (store.to_owned(), why)).collect(),
         frozen_holds: super::holds::frozen(&app).await?.len() as u64,
+        asynchronous_standbys: crate::replication::is_asynchronous(&app).await?,
         time,
         clock_doubted,
         bank_time,

@@ -287,6 +287,7 @@ impl JournalStore for Postgres {
         // A bank is loaded anew: nothing of what could not be read is in it, and whatever unit of work the
         // one before it had begun keeps others waiting for nothing.
         self.end(&Unit::default())?;
+        self.writer.lock().unwrap_or_else(PoisonError::into_inner).forget();
         self.sound.store(true, Ordering::Release);
         self.ask(async |session| snapshots::newest(session).await)
     }

@@ -55,6 +55,9 @@ pub struct Status {
     /// Holds whose terms the register has lost. Their money stays where it is.
     #[serde(default)]
     pub frozen_holds: u64,
+    /// Whether the database has standbys and commits wait for none of them, so that a failover can lose payments.
+    #[serde(default)]
+    pub asynchronous_standbys: bool,
     /// The time by the bank's clock.
     pub time: u64,
     /// Whether that is far from the last event, or earlier than the network was made.

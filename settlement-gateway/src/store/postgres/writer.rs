@@ -74,6 +74,11 @@ impl Writer {
         Self { connector, network, session, begun, failed, seen: (0, 0), reader, turn, alone }
     }
 
+    /// Forgets how far the journal was read, because the bank is loaded again.
+    pub(super) fn forget(&mut self) {
+        self.seen = (0, 0);
+    }
+
     /// What others have appended, as it comes, until it is this gateway's turn to begin a unit of work.
     pub(super) async fn news(&mut self, known: u64) -> Result<Option<Unit>, Trouble> {
         if self.alone.is_some_and(|ended| ended.elapsed() < ALONE_FOR) {

@@ -409,3 +409,48 @@ fn what_one_gateway_signs_the_neighbours_of_the_other_hear() {
         entry.is_ok_and(|entry| entry["outcome"] == "settled")
     });
 }
+
+#[test]
+#[ignore = "postgres: needs postgres"]
+fn a_database_that_loses_events_stops_the_bank_until_an_operator_decides() {
+    let mut bank = Bank::found();
+    let [data, old] = [bank.server.dir().join("data"), bank.dir("old")];
+    let copy_while_down = |server: &mut Server, from: &Path, to: &Path| {
+        server.kill().unwrap();
+        drop(fs::remove_dir_all(to));
+        assert!(
+            std::process::Command::new("cp").arg("-a").args([from, to]).status().unwrap().success()
+        );
+        server.start_again().unwrap();
+    };
+    let status =
+        |gateway: &Process| gateway.client().get::<Value>("/v1/status").unwrap_or_default();
+    let [mut a, mut b] = NAMES.map(|name| bank.start(name));
+    enrol(a.client(), 11);
+    copy_while_down(&mut bank.server, &data, &old);
+    until("both are back", || [&a, &b].into_iter().all(|it| status(it)["stopped"] == false));
+    enrol(a.client(), 12);
+    enrol(b.client(), 13);
+    b.stop().unwrap();
+
+    // As a lagging standby has it. One gateway runs through that.
+    copy_while_down(&mut bank.server, &old, &data);
+    until("the bank stops", || status(&a)["stopped"] == true);
+    a.stop().unwrap();
+    let mut a = bank.start("a");
+    let newer = status(&a)["newer"].clone();
+    assert!(newer["detail"].as_str().unwrap().contains("the database has lost events"), "{newer}");
+    assert!(a.client().post::<Value>("/v1/resume", &json!({})).is_err());
+    a.client().post::<Value>("/v1/resume", &json!({ "lost": newer["number"] })).unwrap();
+    a.stop().unwrap();
+
+    // The other one has missed the decision, and does not ask for it again.
+    let mut b = bank.start("b");
+    assert_eq!([&status(&b)["stopped"], &status(&b)["asynchronous_standbys"]], [false; 2]);
+    enrol(b.client(), 14);
+    b.stop().unwrap();
+
+    // No gateway runs through this loss.
+    copy_while_down(&mut bank.server, &old, &data);
+    assert_eq!(status(&bank.start("a"))["stopped"], true);
+}

@@ -1,0 +1,147 @@
+//! The high-water mark: the last event that this gateway has seen committed to a shared journal, kept in its own directory.
+//!
+//! A database that fails over to a lagging standby, or is restored, loses acknowledged events without a trace. A gateway whose mark is
+//! not in the journal stops the bank for all gateways, until an operator runs `rebuild` or `resume --lost`. This detects a loss; only
+//! synchronous replication prevents it.
+
+use super::keeper::{LoadError, Loaded, follow, load_with_records};
+use crate::clock::Clock;
+use crate::newer::{self, Newer};
+use crate::register::{Register, if_migrated, recoveries};
+use crate::store::{JournalStore, StoreError, Unit};
+use hundi_journal::bank::Bank;
+use hundi_journal::event::Event;
+use hundi_ledger::id::BankNumber;
+use hundi_ledger::record::network::Network;
+use serde::{Deserialize, Serialize};
+use std::fs::{self, File};
+use std::io::{self, ErrorKind, Write};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+const FILE: &str = "high-water.json";
+
+/// An event's number and date, and its hash: a journal that has grown again has another event under the same number.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct Mark {
+    event: u64,
+    at: u64,
+    hash: [u8; 32],
+}
+
+impl Mark {
+    fn of(event: &Event) -> Self {
+        Self { event: event.number, at: event.at, hash: blake3::hash(&event.encode()).into() }
+    }
+
+    fn is_in(&self, journal: &dyn JournalStore, bank: &Bank) -> Result<bool, StoreError> {
+        let mut found = None;
+        if self.event <= bank.events() {
+            journal.read(self.event, &mut |event| {
+                found = Some(Self::of(&event));
+                false
+            })?;
+        }
+        Ok(found == Some(*self))
+    }
+}
+
+/// See the module.
+#[derive(Debug)]
+pub(crate) struct HighWater {
+    path: PathBuf,
+    register: Arc<dyn Register>,
+    clock: Clock,
+    mark: Mutex<Option<Mark>>,
+    /// The mark in the file.
+    saved: Mutex<Option<Mark>>,
+}
+
+fn locked(mark: &Mutex<Option<Mark>>) -> MutexGuard<'_, Option<Mark>> {
+    mark.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl HighWater {
+    /// Reads the mark in a gateway's directory, if there is one.
+    pub(crate) fn open(
+        dir: &Path,
+        register: Arc<dyn Register>,
+        clock: Clock,
+    ) -> Result<Self, StoreError> {
+        let path = dir.join(FILE);
+        let mark = match fs::read(&path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+            read => read.and_then(|bytes| Ok(Some(serde_json::from_slice(&bytes)?))),
+        };
+        let mark = mark.map_err(|error| StoreError::Refused {
+            place: path.display().to_string(),
+            error: format!("{error}; remove it if the database has lost nothing"),
+        })?;
+        Ok(Self { path, register, clock, mark: Mutex::new(mark), saved: Mutex::new(mark) })
+    }
+
+    /// Raises the mark to the last of these committed events.
+    pub(crate) fn raise(&self, committed: &[Event]) {
+        if let Some(last) = committed.last() {
+            *locked(&self.mark) = Some(Mark::of(last));
+        }
+    }
+
+    /// Makes the mark durable, if it has changed.
+    pub(crate) fn save(&self) -> io::Result<()> {
+        let mut saved = locked(&self.saved);
+        let mark = *locked(&self.mark);
+        if mark != *saved {
+            let fresh = self.path.with_extension("new");
+            let mut file = File::create(&fresh)?;
+            file.write_all(&serde_json::to_vec(&mark)?)?;
+            file.sync_all()?;
+            fs::rename(&fresh, &self.path)?;
+            self.path.parent().map_or(Ok(()), |dir| File::open(dir)?.sync_all())?;
+            *saved = mark;
+        }
+        Ok(())
+    }
+
+    /// Stops the bank if its journal lacks the mark, and no operator has dealt with that loss yet.
+    fn enforce(
+        &self,
+        journal: &dyn JournalStore,
+        (bank, tally): &mut Loaded,
+    ) -> Result<(), LoadError> {
+        let Some(mark) = *locked(&self.mark) else { return Ok(()) };
+        let is_recovered = |it: &recoveries::Recovery| (it.since..=it.went_on).contains(&mark.at);
+        if mark.is_in(journal, bank)?
+            || if_migrated(recoveries::all(&*self.register))?.iter().any(is_recovered)
+        {
+            return Ok(());
+        }
+        let lost = Newer::in_lost_journal(mark.event, mark.at);
+        tracing::error!("{lost}: the bank is stopped");
+        // First, so that nobody can resume without calling it lost.
+        if newer::noted(&*self.register)?.is_none() {
+            newer::note(&*self.register, Some(&lost))?;
+        }
+        for unit in journal.begin(bank.events())? {
+            unit.events.iter().try_for_each(|event| follow(journal, bank, event))?;
+            tally.follow(&unit.events, bank);
+        }
+        let since = bank.decided_at().max(bank.network().definition().start.into());
+        let events = vec![bank.stop_as_restored(self.clock.now().max(since), since)];
+        let unit = Unit { events, ..Unit::default() };
+        journal.append(&unit)?;
+        self.raise(&unit.events);
+        Ok(())
+    }
+}
+
+/// Loads a bank and its records. With a high-water mark, it stops a bank whose journal has lost events.
+pub(crate) fn load_checked(
+    journal: &Arc<dyn JournalStore>,
+    (network, number): (&Network, BankNumber),
+    high_water: Option<&HighWater>,
+) -> Result<(Loaded, Vec<Vec<u8>>), LoadError> {
+    let (mut loaded, records) = load_with_records(journal, network, number)?;
+    high_water.map_or(Ok(()), |it| it.enforce(&**journal, &mut loaded))?;
+    Ok((loaded, records))
+}
