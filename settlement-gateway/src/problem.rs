@@ -183,10 +183,18 @@ impl From<Stopped> for Problem {
 impl From<StoreError> for Problem {
     fn from(error: StoreError) -> Self {
         tracing::error!(%error, "what the bank stores cannot be used");
-        if error.is_passing() {
-            return Self::unavailable("the bank's journal is away");
+        // The error names paths and database addresses, which are for the log only.
+        let internal = |detail| Self::new(StatusCode::INTERNAL_SERVER_ERROR, detail);
+        match error {
+            StoreError::Away { .. } => Self::unavailable("the bank's journal is away"),
+            StoreError::Refused { .. } => {
+                Self::unavailable("the bank's storage refuses this just now: try again later")
+            }
+            StoreError::NoTables { .. } => internal(
+                "the bank's database lacks tables of this version: run `hundi-gateway migrate`",
+            ),
+            _ => internal("the bank's storage has failed: the gateway's log says why"),
         }
-        Self::new(StatusCode::INTERNAL_SERVER_ERROR, error)
     }
 }
 
@@ -377,4 +385,20 @@ tokio::task_local! {
 
 fn id() -> Option<String> {
     REQUEST.try_with(|id| id.to_str().ok().map(str::to_owned)).ok().flatten()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_storage_error_names_no_path() {
+        let place = || "/srv/bank/register.sqlite".to_owned();
+        let full =
+            Problem::from(StoreError::Refused { place: place(), error: "disk is full".to_owned() });
+        let damaged = Problem::from(StoreError::Missing { number: 7, place: place() });
+        for (problem, status) in [(full.spelled(), 503), (damaged.spelled(), 500)] {
+            assert!(problem.status == status && !problem.detail.contains("/srv"), "{problem:?}");
+        }
+    }
 }

@@ -54,17 +54,17 @@ const PART_OF: &str = "SELECT transfer, part, asked FROM part_back WHERE key = $
 const RETURNS: &str = "SELECT transfer FROM part_back WHERE reference = $1";
 const LEAVE_PART: &str = "DELETE FROM part_back WHERE key = $1";
 const ASK: &str = "INSERT INTO money_request (id, payee, payer, amount, currency, memo, made, expires, state) \
-     VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9) ON CONFLICT (id) DO NOTHING";
+     VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9) ON CONFLICT DO NOTHING";
 const REQUEST: &str = "SELECT id, payee, payer, amount, currency, memo, made, expires, state FROM money_request WHERE id = $1";
 const REQUESTS_TO: &str = "SELECT id, payee, payer, amount, currency, memo, made, expires, state FROM money_request \
      WHERE payer = $1 ORDER BY made DESC LIMIT $2";
 const REQUESTS_OF: &str = "SELECT id, payee, payer, amount, currency, memo, made, expires, state FROM money_request \
      WHERE payee = $1 ORDER BY made DESC LIMIT $2";
 const TELL_ASKED: &str = "INSERT INTO drawer (kind, id, about, body) SELECT $1, $2, $3, $4 \
-     WHERE NOT EXISTS (SELECT id FROM money_request WHERE id = $5) ON CONFLICT (kind, id) DO NOTHING";
+     WHERE NOT EXISTS (SELECT id FROM money_request WHERE id = $5) ON CONFLICT DO NOTHING";
 const TELL_ANSWERED: &str = "INSERT INTO drawer (kind, id, about, body) SELECT $1, $2, $3, $4 \
      WHERE EXISTS (SELECT id FROM money_request WHERE id = $5 AND state <> $6 AND state <> 'paid') \
-     ON CONFLICT (kind, id) DO NOTHING";
+     ON CONFLICT DO NOTHING";
 /// What was paid stays so.
 const ANSWER: &str = "UPDATE money_request SET state = $1 WHERE id = $2 AND state <> 'paid'";
 

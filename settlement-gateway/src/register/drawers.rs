@@ -24,8 +24,9 @@ pub(crate) const TABLE: Whole = Whole {
     add: ADD,
 };
 
+/// No conflict target: of two concurrent inserts, PostgreSQL may find the duplicate in either index first.
 const ADD: &str = "INSERT INTO drawer (kind, id, about, body) VALUES ($1, $2, $3, $4) \
-     ON CONFLICT (kind, id) DO NOTHING";
+     ON CONFLICT DO NOTHING";
 const ONE: &str = "SELECT body FROM drawer WHERE kind = $1 AND id = $2";
 const ABOUT: &str = "SELECT body FROM drawer WHERE about = $1 AND kind = $2 ORDER BY id";
 const ABOUT_AFTER: &str =

@@ -20,7 +20,7 @@ const OWN: Drawer<Event> = Drawer::of("own event");
 // Of several gateways that number at once, only that one changes anything whose head it has become.
 const MOVE_HEAD: &str = "UPDATE drawer SET body = $1 WHERE kind = 'feed' AND body = $2";
 const ADD: &str = "INSERT INTO drawer (kind, id, about, body) SELECT $1, $2, $3, $4 \
-     WHERE EXISTS (SELECT id FROM drawer WHERE kind = 'feed' AND body = $5) ON CONFLICT (kind, id) DO NOTHING";
+     WHERE EXISTS (SELECT id FROM drawer WHERE kind = 'feed' AND body = $5) ON CONFLICT DO NOTHING";
 const FORGET: &str = "DELETE FROM drawer WHERE kind = $1 AND id = $2 \
      AND EXISTS (SELECT id FROM drawer WHERE kind = 'feed' AND body = $3)";
 const FORGET_FROM: &str = "DELETE FROM drawer WHERE kind IN ('event', 'own event') AND id >= $1 \

@@ -35,7 +35,7 @@ pub(crate) const TABLES: [Whole; 2] = [
 ];
 
 const LINK: &str = "INSERT INTO guardian (ward, guardian, since, allowance) VALUES ($1, $2, $3, $4) \
-     ON CONFLICT (ward) DO NOTHING";
+     ON CONFLICT DO NOTHING";
 const OF: &str = "SELECT ward, guardian, allowance FROM guardian WHERE ward = $1";
 const WARDS: &str =
     "SELECT ward, guardian, allowance FROM guardian WHERE guardian = $1 ORDER BY ward";

@@ -86,7 +86,7 @@ const CHANGE_PHONE: &str = "UPDATE holder SET phone_end = $1, phone = $2 WHERE i
 const FORGET: &str = "DELETE FROM holder WHERE id = $1";
 const LET_GO: &str = "DELETE FROM held_account WHERE holder = $1";
 const HOLD: &str =
-    "INSERT INTO held_account (customer, holder) VALUES ($1, $2) ON CONFLICT (customer) DO NOTHING";
+    "INSERT INTO held_account (customer, holder) VALUES ($1, $2) ON CONFLICT DO NOTHING";
 const SHUT: &str = "INSERT INTO shut_account (customer) SELECT customer FROM held_account WHERE holder = $1 \
      ON CONFLICT (customer) DO NOTHING";
 const IS_SHUT: &str = "SELECT customer FROM shut_account WHERE customer = $1";

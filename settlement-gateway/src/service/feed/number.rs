@@ -7,6 +7,7 @@ use crate::register::Register;
 use crate::register::feed::{self, Head, Notice, Step};
 use crate::service::{Service, blocking, random};
 use crate::store::{JournalStore, StoreError};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Instant;
 use tokio::sync::Mutex;
@@ -30,12 +31,17 @@ pub(super) async fn all(app: &Service) -> Result<(Cursor, Arc<Books>), Problem> 
     }
     let (begun, books) = (Instant::now(), Arc::new(Books::now(app).await?));
     let known = last.as_ref().map(|(_, head, _)| *head);
+    let mut backlog = Backlog::default();
     let head = loop {
         let (journal, register) = (Arc::clone(&app.journal), Arc::clone(&app.register));
         let (books, [a, b, c, d, ..]) = (Arc::clone(&books), random()?);
         let turn = Turn { known, now: app.clock.micros(), by: u32::from_be_bytes([a, b, c, d]) };
-        if let Some(head) = blocking(move || step(&*journal, &*register, &books, turn)).await?? {
-            break head;
+        let work = move || {
+            step(&*journal, &*register, &books, turn, &mut backlog).map(|head| (head, backlog))
+        };
+        match blocking(work).await?? {
+            (Some(head), _) => break head,
+            (None, rest) => backlog = rest,
         }
     };
     *last = Some((begun, head, Arc::clone(&books)));
@@ -50,12 +56,20 @@ struct Turn {
     by: u32,
 }
 
+/// The notices that wait behind a head, oldest first. Reading them again for every step would take quadratic time.
+#[derive(Default)]
+struct Backlog {
+    behind: Option<Head>,
+    notices: VecDeque<Notice>,
+}
+
 /// Moves the head on. Returns it once it is as far as the books.
 fn step(
     journal: &dyn JournalStore,
     register: &dyn Register,
     books: &Books,
     turn: Turn,
+    backlog: &mut Backlog,
 ) -> Result<Option<Cursor>, StoreError> {
     let ((held, text), last, mut step) =
         (feed::head(register)?, books.past.last(), Step::default());
@@ -71,9 +85,11 @@ fn step(
         return Ok(Cursor::find(journal, last)?.map(|it| Cursor { at: it.at, ..end }));
     }
     let is_due = |it: &Notice| it.after <= last || turn.now.abs_diff(it.made) > WAITS_MICROS;
-    let waiting: Vec<Notice> = feed::waiting(register)?.into_iter().take_while(is_due).collect();
-    let is_all = waiting.len() <= NOTICES_AT_ONCE;
-    let mut waiting = waiting.into_iter().take(NOTICES_AT_ONCE).peekable();
+    if backlog.behind.take() != Some(held) {
+        backlog.notices = feed::waiting(register)?.into_iter().take_while(is_due).collect();
+    }
+    let is_all = backlog.notices.len() <= NOTICES_AT_ONCE;
+    let mut waiting = backlog.notices.iter().take(NOTICES_AT_ONCE).cloned().peekable();
     let mut place_notices = |head: &mut Cursor, step: &mut Step| {
         while head.sequence % PLACES < PLACES - 1
             && let Some(notice) = waiting.next_if(|it| it.after.min(last) <= head.journal())
@@ -102,6 +118,9 @@ fn step(
     if (sequence, at) == (held.sequence, held.at) {
         return Ok(Some(head));
     }
-    let has_moved = feed::advance(register, text, &Head { sequence, at, by: turn.by }, &step)?;
+    let moved = Head { sequence, at, by: turn.by };
+    let has_moved = feed::advance(register, text, &moved, &step)?;
+    backlog.notices.drain(..step.numbered.len());
+    backlog.behind = has_moved.then_some(moved);
     Ok(Some(head).filter(|_| has_moved && is_all && head.journal() == last))
 }
