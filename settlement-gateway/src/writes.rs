@@ -156,7 +156,7 @@ mod tests {
         let (publish, _inbox) = mpsc::channel(4);
         let loaded = load(&journal, &network(), BANK).unwrap();
         let (bank, task) =
-            start_watched(loaded, Arc::new(keys()), journal, publish, Arc::clone(&monitor));
+            start_watched(loaded, Arc::new(keys()), journal, publish, Arc::clone(&monitor), None);
         let refused = bank.handle(founding()).await;
         assert!(matches!(refused, Err(AskBankError::Away)), "{refused:?}");
         assert_eq!(bank.ask(|bank| bank.events()).await.unwrap(), 0);

@@ -261,7 +261,7 @@ pub(crate) async fn pause(
             surest = surest.max(details::paused(register, account)?.map(|it| it.by));
         }
         if surest <= Some(by) {
-            details::pause(register, &accounts, is_paused.then(|| Pause { since: now, by }))?;
+            details::pause(register, &accounts, is_paused.then_some(Pause { since: now, by }))?;
         }
         Ok(surest.filter(|it| *it > by && !is_paused))
     });

@@ -190,6 +190,7 @@ fn copy(from: &Path, to: &Path) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_old_copy_of_the_books_stops_signing_until_told() {
+    crate::gateway::keep_in_directory();
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
     let (books, saved) = (home.dir().join("journal"), dir.path().join("saved"));
@@ -319,6 +320,7 @@ async fn refusals_say_what_to_do() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn two_gateways_do_not_share_a_directory() {
+    crate::gateway::keep_in_directory();
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
     let gateway = Running::start(&home).await;

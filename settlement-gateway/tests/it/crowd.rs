@@ -51,6 +51,7 @@ pub async fn enrol(bank: &BankHandle, seed: u8, device: &Person) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn everybody_is_answered_and_everything_answered_is_in_the_books() {
+    crate::gateway::keep_in_directory();
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
     let (network, loaded) = (home.network().unwrap(), keys::load(&home).unwrap());
@@ -157,6 +158,7 @@ fn begin(address: &str, body: &[u8]) -> TcpStream {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_full_gateway_says_so_and_loses_nothing() {
+    crate::gateway::keep_in_directory();
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
     let gateway = Running::start(&home).await;

@@ -14,6 +14,7 @@ use hundi_node::home::Home;
 use hundi_people::Person;
 use hundi_transports::conformance::PATIENCE;
 use serde_json::{Value, json};
+use std::cell::Cell;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -126,9 +127,19 @@ impl Running {
 /// Without it they are in the gateways' directories.
 const POSTGRES: &str = "HUNDI_TEST_POSTGRES";
 
+thread_local! {
+    static IS_ABOUT_DIRECTORY: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Declares that this test is about a gateway's own directory: its journal stays there in the suite `postgres-api` too.
+pub fn keep_in_directory() {
+    IS_ABOUT_DIRECTORY.set(true);
+}
+
 /// Where a gateway has its journal.
 pub async fn place(home: &Home) -> Place {
-    let Ok(socket) = std::env::var(POSTGRES) else { return Place::Directory };
+    let socket = std::env::var(POSTGRES).ok().filter(|_| !IS_ABOUT_DIRECTORY.get());
+    let Some(socket) = socket else { return Place::Directory };
     let hash = blake3::hash(home.dir().as_os_str().as_encoded_bytes()).to_hex();
     let name = format!("gateway_{}", &hash[..16]);
     let mut server = tokio_postgres::Config::new();

@@ -38,6 +38,7 @@ mod programs;
 mod push;
 mod rebuild;
 mod register;
+mod released;
 mod restores;
 mod risk;
 mod roles;

@@ -94,6 +94,7 @@ fn cursor(home: &Home, device: &Person) -> Option<Cursor> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn who_was_off_while_it_was_paid_sees_it_all_also_after_the_gateway_has_started_anew() {
+    crate::gateway::keep_in_directory();
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
     let gateway = Running::start(&home).await;
@@ -126,6 +127,7 @@ async fn who_was_off_while_it_was_paid_sees_it_all_also_after_the_gateway_has_st
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_phone_that_is_reported_lost_is_told_nothing() {
+    crate::gateway::keep_in_directory();
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
     let gateway = Running::start(&home).await;
