@@ -16,6 +16,7 @@ use hundi_journal::tally::Tally;
 use hundi_ledger::record::checkpoint::Outcome;
 use std::collections::BTreeMap;
 use std::fmt;
+use std::sync::atomic::AtomicU64;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::sync::{Notify, mpsc};
@@ -136,6 +137,8 @@ pub(crate) struct Monitor {
     pub(crate) limits: Lookout,
     /// Wakes whoever tells followers.
     pub(crate) happened: Notify,
+    /// How often the bank was loaded again. Its journal may be a shorter one afterwards.
+    pub(crate) reloads: AtomicU64,
 }
 
 impl Monitor {
@@ -149,6 +152,7 @@ impl Monitor {
             writes: Writes::default(),
             limits: Lookout::default(),
             happened: Notify::new(),
+            reloads: AtomicU64::new(0),
         }
     }
 

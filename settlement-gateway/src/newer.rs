@@ -224,6 +224,11 @@ impl Newer {
         }
     }
 
+    /// Whether only a high-water mark shows the loss.
+    pub fn is_lost_journal(&self) -> bool {
+        self.high_water.is_some()
+    }
+
     /// Whether an operator has said that this is lost.
     pub(crate) fn is_given_up(&self, register: &dyn Register) -> Result<bool, StoreError> {
         Ok(read(register)?.is_some_and(|noted| noted.is_lost && noted.digest == self.digest))

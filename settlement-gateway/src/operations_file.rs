@@ -19,6 +19,7 @@ use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 use thiserror::Error;
 use tokio::sync::Notify;
@@ -146,11 +147,11 @@ impl Written {
         path: &Path,
         journal: &dyn JournalStore,
         number: BankNumber,
-        before: Reached,
+        before: Option<Reached>,
     ) -> Result<Self, WriteError> {
         let opened = Self::open(path, journal, number)?;
-        let is_same = opened.reached.last == before.last;
-        Ok(Self { reached: if is_same { before } else { opened.reached }, ..opened })
+        let reached = before.filter(|it| it.last == opened.reached.last).unwrap_or(opened.reached);
+        Ok(Self { reached, ..opened })
     }
 
     /// Writes what has become durable since, or a part of it. Returns whether there may be more.
@@ -264,9 +265,15 @@ async fn pause(stopped: &Notify) -> bool {
 
 /// Writes what happens, until somebody puts a file of newer books in the place.
 async fn follow(app: &Service, written: Written, stopped: &Notify) -> Option<Kept> {
-    let (path, mut reached) = (written.path.clone(), written.reached);
+    let (path, mut reached) = (written.path.clone(), Some(written.reached));
     let (mut held, mut is_last, mut records) = (Some(written), false, records::Turn::default());
+    let mut reloads = 0;
     loop {
+        let reloads_now = app.monitor.reloads.load(Ordering::SeqCst);
+        if reloads_now != reloads {
+            // The database may have lost events, so the file is compared with it again.
+            (held, reached, reloads) = (None, None, reloads_now);
+        }
         let (place, number, written) = (path.clone(), app.number, held.take());
         let (glance, journal) = (app.monitor.glance(), Arc::clone(&app.journal));
         let mut turn = std::mem::take(&mut records);
@@ -286,7 +293,7 @@ async fn follow(app: &Service, written: Written, stopped: &Notify) -> Option<Kep
         };
         match blocking(work).await {
             Ok((written, turn, is_more)) => {
-                (reached, records) = (written.reached, turn);
+                (reached, records) = (Some(written.reached), turn);
                 held = Some(written);
                 app.monitor.operations_unwritten(None);
                 if is_more {
@@ -397,7 +404,7 @@ mod tests {
 
         // Nothing has come since but events that say nothing here.
         let looked_at = Reached { next: 9_000, ..end };
-        let again = |before| Written::reopen(&path, &journal, bank, before).unwrap().reached;
+        let again = |before| Written::reopen(&path, &journal, bank, Some(before)).unwrap().reached;
         assert_eq!(again(looked_at), looked_at);
         assert_eq!(again(begun), end);
     }

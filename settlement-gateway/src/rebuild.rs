@@ -227,7 +227,7 @@ pub fn from_records(
     let mut accounts = accounts.clone();
     // A gateway that was started since has noted which files know more.
     let noted = newer::noted(&*target.register)?;
-    let mut files = noted.map(|newer| newer.files).unwrap_or_default();
+    let mut files = noted.clone().map(|newer| newer.files).unwrap_or_default();
     files.extend(settings.operations_file().cloned());
     let files = operations(&mut accounts, files, &bank)?;
     for file in &files {
@@ -266,6 +266,8 @@ pub fn from_records(
         let found = newer::find(file, &bank, is_old).map_err(read_failed(file))?;
         newer = newer.or(found);
     }
+    // Without a file of operations, nothing brings back the online payments that a database has lost.
+    let newer = newer.or(noted.filter(|it| it.is_lost_journal() && operations.is_empty()));
     if newer.is_some() {
         unit.events.push(bank.stop_as_restored(Clock::system().now(), since));
     }

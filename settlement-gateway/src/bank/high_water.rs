@@ -34,15 +34,20 @@ impl Mark {
         Self { event: event.number, at: event.at, hash: blake3::hash(&event.encode()).into() }
     }
 
-    fn is_in(&self, journal: &dyn JournalStore, bank: &Bank) -> Result<bool, StoreError> {
+    /// The mark of the event with that number, if the bank has one.
+    fn read(
+        journal: &dyn JournalStore,
+        bank: &Bank,
+        number: u64,
+    ) -> Result<Option<Self>, StoreError> {
         let mut found = None;
-        if self.event <= bank.events() {
-            journal.read(self.event, &mut |event| {
+        if (1..=bank.events()).contains(&number) {
+            journal.read(number, &mut |event| {
                 found = Some(Self::of(&event));
                 false
             })?;
         }
-        Ok(found == Some(*self))
+        Ok(found)
     }
 }
 
@@ -103,18 +108,37 @@ impl HighWater {
         Ok(())
     }
 
-    /// Stops the bank if its journal lacks the mark, and no operator has dealt with that loss yet.
+    /// The mark, if the journal lacks it and no operator has dealt with that loss yet.
+    fn lost(&self, journal: &dyn JournalStore, bank: &Bank) -> Result<Option<Mark>, StoreError> {
+        let Some(mark) = *locked(&self.mark) else { return Ok(None) };
+        if Mark::read(journal, bank, mark.event)? == Some(mark) {
+            return Ok(None);
+        }
+        let recoveries = if_migrated(recoveries::all(&*self.register))?;
+        Ok(Some(mark)
+            .filter(|_| !recoveries.iter().any(|it| (it.since..=it.went_on).contains(&mark.at))))
+    }
+
+    /// Stops the bank if its journal has lost the mark. Afterwards the mark is the journal's last event.
     fn enforce(
         &self,
         journal: &dyn JournalStore,
         (bank, tally): &mut Loaded,
     ) -> Result<(), LoadError> {
-        let Some(mark) = *locked(&self.mark) else { return Ok(()) };
-        let is_recovered = |it: &recoveries::Recovery| (it.since..=it.went_on).contains(&mark.at);
-        if mark.is_in(journal, bank)?
-            || if_migrated(recoveries::all(&*self.register))?.iter().any(is_recovered)
-        {
+        let Some(mark) = self.lost(journal, bank)? else {
+            let last = Mark::read(journal, bank, bank.events())?;
+            *locked(&self.mark) = last;
             return Ok(());
+        };
+        if bank.events() == 0 {
+            // `rebuild` needs the database empty.
+            let error = format!(
+                "the database is empty, but had {} events: check `store`, restore it with `rebuild`, or remove this file",
+                mark.event
+            );
+            return Err(
+                StoreError::Refused { place: self.path.display().to_string(), error }.into()
+            );
         }
         let lost = Newer::in_lost_journal(mark.event, mark.at);
         tracing::error!("{lost}: the bank is stopped");
@@ -126,7 +150,7 @@ impl HighWater {
             unit.events.iter().try_for_each(|event| follow(journal, bank, event))?;
             tally.follow(&unit.events, bank);
         }
-        let since = bank.decided_at().max(bank.network().definition().start.into());
+        let since = bank.decided_at();
         let events = vec![bank.stop_as_restored(self.clock.now().max(since), since)];
         let unit = Unit { events, ..Unit::default() };
         journal.append(&unit)?;

@@ -38,6 +38,7 @@ use hundi_journal::prepare::Submission;
 use std::collections::VecDeque;
 use std::mem;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::thread;
 use std::time::Instant;
 use thiserror::Error;
@@ -261,6 +262,7 @@ impl Owner {
                 Ok(((bank, tally), records)) => {
                     tracing::warn!(events = bank.events(), "the journal is back");
                     self.bank = bank;
+                    self.monitor.reloads.fetch_add(1, Ordering::SeqCst);
                     self.monitor.begin(tally, &self.bank);
                     // What was signed meanwhile, here or elsewhere, no neighbour has heard of.
                     drop(self.publish.blocking_send(records));

@@ -116,6 +116,7 @@ pub(super) fn rebuild(home: &Home, args: RebuildArgs) -> Result<Report, Failure>
     };
     if let Some(newer) = &books.newer {
         let needs = match newer.operations {
+            _ if newer.is_lost_journal() => ". Give a file of operations with `--operations`",
             0 => ", and type this again",
             _ => ", and could not be taken: MISSING says what that needs, as the accounts' file",
         };

@@ -98,7 +98,7 @@ impl Wanted {
 
     /// An event as this one sees it, if it is wanted.
     fn shown(&self, event: &Event) -> Option<Event> {
-        if self.id.as_ref().is_some_and(|id| *id != event.id) {
+        if self.id.as_ref().is_some_and(|id| *id != event.id) && event.kind != RESTORED {
             return None;
         }
         let mut event = event.clone();

@@ -4,7 +4,7 @@
 use super::books::held;
 use super::command::{Call, Command, act, read};
 use super::customer::open_account;
-use super::{Service, parse};
+use super::{Service, parse, transfers};
 use crate::problem::Problem;
 use crate::register::holds::{self, Hold};
 use crate::wire::holds::{Hold as Told, Holding, Holdings, Share};
@@ -13,7 +13,7 @@ use hundi_api::Done;
 use hundi_api::counter::Answered;
 use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::hold::{Held, Pot, Standing};
-use hundi_journal::input::Input;
+use hundi_journal::input::{Input, OperationKind};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -146,18 +146,21 @@ pub(super) async fn frozen(app: &Service) -> Result<Vec<Pot>, Problem> {
     app.registered(move |register| holds::without_terms(register, pots)).await
 }
 
-/// What an account has paid into held payments and bills, and may get back.
+/// What an account has paid into holds, and may get back. The books say so, also for frozen holds.
 pub(super) async fn paid_in(app: &Service, account: CustomerId) -> Result<u64, Problem> {
     let mut minor = 0;
     for pot in app.bank.ask(|bank| bank.pots().collect::<Vec<_>>()).await? {
-        let Some(hold) = app.registered(move |register| holds::of(register, &pot)).await? else {
+        let hold = app.registered(move |register| holds::of(register, &pot)).await?;
+        if hold.is_some_and(|it| it.shares.iter().all(|share| share.account != account.0)) {
             continue;
-        };
-        let own = hold.moving().enumerate().find(|(_, share)| share.account == account.0);
-        if let Some((number, share)) = own.filter(|_| hold.sheet.is_none())
-            && (hold.is_payment || find(app, pot).await?.held.has_share(number))
-        {
-            minor += share.minor;
+        }
+        for returned in find(app, pot).await?.held.voiding() {
+            if let OperationKind::GiveBack { transfer, .. } = returned.kind
+                && let Some((paid, _)) = transfers::made(app, transfer).await?
+                && matches!(paid.kind, OperationKind::Transfer { from, .. } if from == account)
+            {
+                minor += returned.amount.minor();
+            }
         }
     }
     Ok(minor)

@@ -491,7 +491,11 @@ fn after_a_restore_retries_get_their_first_answer_and_customers_are_told() {
     assert!(all(&shop, text(&cursor), 100).iter().any(|it| it["type"] == "books.restored"));
     let take =
         || shop.post("/v1/vouchers/take", &json!({ "code": printed["vouchers"][0]["code"] }));
-    assert_eq!(take().1["code"], "voucher-frozen");
+    let typed =
+        shop.post("/v1/vouchers/take", &json!({ "code": printed["vouchers"][0]["short_code"] }));
+    assert_eq!([&take().1["code"], &typed.1["code"]], ["voucher-frozen"; 2]);
+    let closing = connect(&dir).post(&format!("/v1/accounts/{from}/close"), &json!({})).1;
+    assert!(text(&closing["detail"]).contains("are held"), "{closing}");
 
     assert_eq!(process.stop(), Some(0));
     json(&dir, &["rebuild", "--register", &newer]);

@@ -32,10 +32,11 @@ impl Cover {
         account: CustomerId,
         currency: Currency,
     ) -> Result<Self, Problem> {
-        // Money returns a little after its time.
-        let all = app
-            .registered_at(move |register, now| vouchers::covers(register, &account.0, now - DAY))
-            .await?;
+        // Money returns a little after its deadline, by bank time.
+        let clock = app.clock.now();
+        let since = app.bank.ask(move |bank| bank.hold_time(clock)).await?.min(clock) - DAY;
+        let all =
+            app.registered(move |register| vouchers::covers(register, &account.0, since)).await?;
         let read = app.bank.ask(move |bank| {
             let money = |account| held(bank, Account::Customer(account), currency);
             let open = all

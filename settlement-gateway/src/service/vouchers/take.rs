@@ -258,6 +258,9 @@ async fn guessed(app: &Service, typed: Short, who: [String; 2]) -> Result<(Sheet
             return Ok((sheet, number.place));
         }
     }
+    if has_frozen_holds(app).await? {
+        return Err(frozen());
+    }
     Err(Problem::not_found(
         "no voucher of this bank has that short code: read it once more, letter by letter",
     )
@@ -280,13 +283,15 @@ async fn shown(app: &Service, text: &str, who: [String; 2]) -> Result<(Sheet, u1
     let Code::Paper(voucher, _) = code else { return Err(unfit(Unfit::OtherShop)) };
     match sheet_of(app, voucher.number).await? {
         Some(sheet) => Ok((sheet, voucher.number.place)),
-        None if has_frozen_holds(app).await? => {
-            let detail =
-                "the bank is restoring its records of vouchers: keep this one, and try again later";
-            Err(Problem::conflict(detail).because("voucher-frozen"))
-        }
+        None if has_frozen_holds(app).await? => Err(frozen()),
         None => Err(refusal(Outcome::Stopped)),
     }
+}
+
+fn frozen() -> Problem {
+    let detail =
+        "the bank is restoring its records of vouchers: keep this one, and try again later";
+    Problem::conflict(detail).because("voucher-frozen")
 }
 
 fn refusal(outcome: Outcome) -> Problem {

@@ -437,6 +437,11 @@ fn a_database_that_loses_events_stops_the_bank_until_an_operator_decides() {
     copy_while_down(&mut bank.server, &old, &data);
     until("the bank stops", || status(&a)["stopped"] == true);
     a.stop().unwrap();
+    let rebuild = ["rebuild", "--store", &url(bank.server.dir())];
+    assert!(
+        run_json::<Value>(&bank.binaries.gateway, &bank.dir("a"), &rebuild).is_err(),
+        "it has nothing to take"
+    );
     let mut a = bank.start("a");
     let newer = status(&a)["newer"].clone();
     assert!(newer["detail"].as_str().unwrap().contains("the database has lost events"), "{newer}");
