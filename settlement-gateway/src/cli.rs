@@ -69,7 +69,7 @@ enum Command {
     /// Let time pass in a sandbox: requests, vouchers, logins and limits expire.
     AdvanceClock {
         /// How long, as in 90s, 12h or 30d.
-        #[arg(value_parser = humantime::parse_duration)]
+        #[arg(value_parser = clock::parse_duration, allow_hyphen_values = true)]
         duration: Duration,
     },
     /// Customers' accounts.

@@ -1,6 +1,6 @@
 //! The bank's books and register as a file to keep, made while the gateway goes on.
 
-use super::App;
+use super::{App, Service};
 use crate::backup::{Backup, Rest};
 use crate::problem::Problem;
 use crate::service::asker::Asker;
@@ -11,8 +11,11 @@ use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use futures::stream::unfold;
 use hundi_node::api::described::{Answered, File as Whole, Schemas};
+use std::fs::Permissions;
 use std::io;
-use std::path::PathBuf;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use tokio::fs::{File, remove_file};
 use tokio::io::AsyncReadExt;
 use utoipa::openapi::{RefOr, Schema};
@@ -49,7 +52,7 @@ impl Answered for Download {
 }
 
 /// Where it is made; whatever a gateway has left there that was killed goes.
-fn place(dir: &std::path::Path) -> [PathBuf; 3] {
+fn place(dir: &Path) -> [PathBuf; 3] {
     ["", "-wal", "-shm"].map(|end| dir.join(format!("backup.part{end}")))
 }
 
@@ -66,22 +69,41 @@ pub(super) async fn backup(
         let detail = "another backup is being made: ask again when it is there";
         return Err(Problem::unavailable(detail));
     };
-    let files = place(&app.dir);
+    let own = match make(&app, &app.dir).await {
+        Err(own) if own.is_ours() => own,
+        made => return made,
+    };
+    // The gateway's own disk may be full, which is when a backup is wanted most.
+    let elsewhere = tempfile::Builder::new().permissions(Permissions::from_mode(0o700)).tempdir();
+    let Ok(elsewhere) = elsewhere else { return Err(own) };
+    make(&app, elsewhere.path()).await.map_err(|_| {
+        Problem::unavailable(
+            "no backup can be made in the gateway's directory or in its TMPDIR: its log says why",
+        )
+    })
+}
+
+/// Writes a backup in `dir`, and leaves only the open file.
+async fn make(app: &Service, dir: &Path) -> Result<Download, Problem> {
+    let files = place(dir);
     let clear = || async {
         for file in &files {
             // Most of the time there is none.
             drop(remove_file(file).await);
         }
     };
+    let write = async {
+        let path = files[0].clone();
+        let begun = app.stored(move |journal| Backup::begin(&path, journal)).await?;
+        let (journal, last) = (Arc::clone(&app.journal), begun.last());
+        let rest = app.bank.ask(move |bank| Rest::read(last, &*journal, bank)).await??;
+        let register = Arc::clone(&app.register);
+        app.stored(move |journal| begun.finish(rest, journal, &*register)).await?;
+        File::open(&files[0]).await.map(Download).map_err(Problem::conflict)
+    };
     clear().await;
-    let path = files[0].clone();
-    let begun = app.stored(move |journal| Backup::begin(&path, journal)).await?;
-    let (journal, last) = (std::sync::Arc::clone(&app.journal), begun.last());
-    let rest = app.bank.ask(move |bank| Rest::read(last, &*journal, bank)).await??;
-    let register = std::sync::Arc::clone(&app.register);
-    app.stored(move |journal| begun.finish(rest, journal, &*register)).await?;
-    let file = File::open(&files[0]).await.map_err(Problem::conflict)?;
+    let written = write.await;
     // Whoever has opened it reads it to the end.
     clear().await;
-    Ok(Download(file))
+    written
 }

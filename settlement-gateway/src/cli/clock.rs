@@ -7,9 +7,14 @@ use hundi_gateway::words::show_moment;
 use hundi_node::command_line::{Failure, Report};
 use std::time::Duration;
 
+pub(super) fn parse_duration(text: &str) -> Result<Duration, &'static str> {
+    humantime::parse_duration(text)
+        .map_err(|_| "write it as in 90s, 12h or 30d: the clock only goes forward")
+}
+
 pub(super) fn advance(client: &Client, by: Duration) -> Result<Report, Failure> {
     let now: ClockTime =
-        client.post("/v1/clock/advance", &AdvanceClock { seconds: by.as_secs() })?;
+        client.patient().post("/v1/clock/advance", &AdvanceClock { seconds: by.as_secs() })?;
     Ok(Report::answered(format!("It is now {} in the sandbox.\n", show_moment(now.time)), &now))
 }
 

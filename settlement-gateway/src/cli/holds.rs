@@ -1,15 +1,15 @@
 //! `hold`: lists held money, and returns what is frozen.
 
-use super::why::Why;
+use super::why;
 use clap::Subcommand;
-use hundi_gateway::wire::holds::{Holding, Holdings};
+use hundi_gateway::wire::holds::{Holding, Holdings, Voided};
 use hundi_gateway::words::show_moment;
 use hundi_journal::account::CustomerId;
 use hundi_node::client::Client;
 use hundi_node::command_line::{Failure, Report};
 use hundi_node::money::{parse_currency, show};
 use hundi_node::pasted;
-use serde_json::{Value, json};
+use serde_json::json;
 
 pub(super) const FROZEN_ADVICE: &str = "Restore the terms from a newer backup with `rebuild --register`, or return the money \
     with `hold void`";
@@ -23,8 +23,9 @@ pub(crate) enum HoldCommand {
         /// The hold's account, as `hold list` prints it.
         #[arg(value_parser = pasted::parse::<CustomerId>)]
         account: CustomerId,
-        #[command(flatten)]
-        why: Why,
+        /// Why, for the audit log.
+        #[arg(long, value_name = "TEXT")]
+        reason: String,
     },
 }
 
@@ -38,18 +39,34 @@ pub(super) fn execute(client: &Client, command: HoldCommand) -> Result<Report, F
                 &all,
             ))
         }
-        HoldCommand::Void { account, why } => {
-            let done: Value =
-                why.says(client).post(&format!("/v1/holds/{account}/void"), &json!({}))?;
-            Ok(Report::new("Nothing is left in this hold: its payers have the money.\n", done))
+        HoldCommand::Void { account, reason } => {
+            let path = format!("/v1/holds/{account}/void");
+            let voided: Voided = why::says(client, Some(&reason)).post(&path, &json!({}))?;
+            let lines =
+                voided.returned.iter().map(|it| format!("Returned to account {}\n", it.account));
+            let lines = lines.reduce(|all, line| all + &line);
+            Ok(Report::answered(
+                lines.unwrap_or_else(|| "This hold was already empty.\n".to_owned()),
+                &voided,
+            ))
         }
     }
 }
 
-fn line(Holding { account, currency, held_minor, hold }: &Holding) -> Result<String, Failure> {
-    let sum = show(*held_minor, parse_currency(currency).map_err(Failure::lacks)?);
+fn line(
+    Holding { account, currency, held_minor, hold, deposits }: &Holding,
+) -> Result<String, Failure> {
+    let currency = parse_currency(currency).map_err(Failure::lacks)?;
     let state = hold
         .as_ref()
         .map_or("FROZEN".to_owned(), |it| format!("until {}", show_moment(it.expires)));
-    Ok(format!("{account} {sum:>16}  {state}\n"))
+    let mut text = format!("{account} {:>16}  {state}\n", show(*held_minor, currency));
+    for deposit in deposits {
+        text += &format!(
+            "  {} paid in by account {}\n",
+            show(deposit.held_minor, currency),
+            deposit.account
+        );
+    }
+    Ok(text)
 }

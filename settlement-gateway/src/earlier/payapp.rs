@@ -494,7 +494,12 @@ impl Standing {
 }
 
 /// The app's status and words for the bank's reasons. Others keep their own.
-const WORDS: [(&str, u16, &str); 17] = [
+const WORDS: [(&str, u16, &str); 18] = [
+    (
+        "needs-review",
+        403,
+        "The bank has to review such a payment first. Nothing was paid: ask your bank",
+    ),
     ("email-taken", 400, "Email already registered"),
     ("phone-taken", 400, "Phone number already registered"),
     ("no-login", 401, "Invalid email or password"),

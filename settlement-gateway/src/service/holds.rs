@@ -7,9 +7,8 @@ use super::customer::open_account;
 use super::{Service, parse, transfers};
 use crate::problem::Problem;
 use crate::register::holds::{self, Hold};
-use crate::wire::holds::{Hold as Told, Holding, Holdings, Share};
+use crate::wire::holds::{Deposit, Hold as Told, Holding, Holdings, Share, Voided};
 use crate::wire::staff::Role::Admin;
-use hundi_api::Done;
 use hundi_api::counter::Answered;
 use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::hold::{Held, Pot, Standing};
@@ -134,8 +133,16 @@ async fn list(Call { app, .. }: Call) -> Result<Holdings, Problem> {
     });
     let mut holds = Vec::new();
     for (pot, currency, held_minor) in pots.await? {
-        let hold = find(&app, pot).await?.told(&app, |_| false).await?;
-        holds.push(Holding { account: pot.account().to_string(), currency, held_minor, hold });
+        let found = find(&app, pot).await?;
+        let hold = found.told(&app, |_| false).await?;
+        let deposits = if found.is_frozen() { deposits(&app, &found).await? } else { Vec::new() };
+        holds.push(Holding {
+            account: pot.account().to_string(),
+            currency,
+            held_minor,
+            hold,
+            deposits,
+        });
     }
     Ok(Holdings { holds })
 }
@@ -146,7 +153,25 @@ pub(super) async fn frozen(app: &Service) -> Result<Vec<Pot>, Problem> {
     app.registered(move |register| holds::without_terms(register, pots)).await
 }
 
-/// What an account has paid into holds, and may get back. The books say so, also for frozen holds.
+/// Whose money is in a pot, by the books alone.
+async fn deposits(app: &Service, found: &Found) -> Result<Vec<Deposit>, Problem> {
+    let mut all = Vec::new();
+    for returned in found.held.voiding() {
+        if let OperationKind::GiveBack { transfer, .. } = returned.kind
+            && let Some((paid, at)) = transfers::made(app, transfer).await?
+            && let OperationKind::Transfer { from, .. } = paid.kind
+        {
+            all.push(Deposit {
+                account: from.to_string(),
+                at,
+                held_minor: returned.amount.minor(),
+            });
+        }
+    }
+    Ok(all)
+}
+
+/// What an account has paid into holds, and may get back.
 pub(super) async fn paid_in(app: &Service, account: CustomerId) -> Result<u64, Problem> {
     let mut minor = 0;
     for pot in app.bank.ask(|bank| bank.pots().collect::<Vec<_>>()).await? {
@@ -154,32 +179,31 @@ pub(super) async fn paid_in(app: &Service, account: CustomerId) -> Result<u64, P
         if hold.is_some_and(|it| it.shares.iter().all(|share| share.account != account.0)) {
             continue;
         }
-        for returned in find(app, pot).await?.held.voiding() {
-            if let OperationKind::GiveBack { transfer, .. } = returned.kind
-                && let Some((paid, _)) = transfers::made(app, transfer).await?
-                && matches!(paid.kind, OperationKind::Transfer { from, .. } if from == account)
-            {
-                minor += returned.amount.minor();
-            }
-        }
+        let deposits = deposits(app, &find(app, pot).await?).await?.into_iter();
+        minor += deposits
+            .filter(|it| it.account == account.to_string())
+            .map(|it| it.held_minor)
+            .sum::<u64>();
     }
     Ok(minor)
 }
 
-async fn void(Call { app, at: account, .. }: Call) -> Result<Done, Problem> {
-    let pot = Pot::of(&parse(&account, "account")?);
-    let pot =
-        pot.ok_or_else(|| Problem::not_found("this is no hold: `hold list` names their accounts"))?;
+async fn void(Call { app, at: account, .. }: Call) -> Result<Voided, Problem> {
+    let account: CustomerId = parse(&account, "account")?;
+    let is_known = app.bank.ask(move |bank| bank.customers().contains_key(&account)).await?;
+    let missing = || Problem::not_found("there is no such hold: `hold list` names them");
+    let pot = Pot::of(&account).filter(|_| is_known).ok_or_else(missing)?;
     let found = find(&app, pot).await?;
     if found.hold.is_some() {
         let detail =
             "this hold is not frozen: stop its sheet, refuse its payment, or let it expire";
         return Err(Problem::conflict(detail).because("not-frozen"));
     }
+    let returned = deposits(&app, &found).await?;
     for operation in found.held.voiding() {
         app.bank.handle(vec![Input::Operate(operation)]).await?;
     }
-    Ok(Done {})
+    Ok(Voided { returned })
 }
 
 /// Looks after every pot with money in it, until the gateway stops.

@@ -184,7 +184,7 @@ async fn issue(call: Call, body: IssueSheet) -> Result<Told, Problem> {
 
 fn missing() -> Problem {
     Problem::not_found(
-        "there is no such sheet: its number is the first eight digits on each voucher",
+        "there is no such sheet: its number is the first eight digits on each voucher. After a restore, look for frozen holds",
     )
     .because("no-sheet")
 }

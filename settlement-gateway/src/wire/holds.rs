@@ -90,4 +90,25 @@ pub struct Holding {
     pub held_minor: u64,
     /// What for; none if the register has lost that, and the money is frozen.
     pub hold: Option<Hold>,
+    /// Whose money it is, if it is frozen.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub deposits: Vec<Deposit>,
+}
+
+/// One payer's money in a hold.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Deposit {
+    /// The payer's account.
+    pub account: String,
+    /// When it was paid in, or entered again by `rebuild`.
+    pub at: u64,
+    /// What is left of it.
+    pub held_minor: u64,
+}
+
+/// A frozen hold after it was voided.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Voided {
+    /// What this request has returned: nothing, if the hold was empty.
+    pub returned: Vec<Deposit>,
 }

@@ -54,6 +54,9 @@ fn a_gateway_without_room_says_so_answers_and_goes_on_by_itself() {
     let (client, body) = (world.gateway.client(), json!({ "name": "Uma", "currency": "INR" }));
     assert!(client.post::<Account>("/v1/accounts", &body).is_err());
     assert_eq!(balance(&world), 2_000, "questions are answered");
+    let mut backup = Vec::new();
+    client.download("/v1/backup", &mut backup).unwrap();
+    assert!(backup.starts_with(b"SQLite format 3"), "it can still be backed up");
     assert_eq!(world.gateway.process().ended().unwrap(), None);
 
     disk.make_room().unwrap();

@@ -202,12 +202,18 @@ async fn a_gateway_that_starts_returns_what_has_lapsed_and_freezes_what_has_lost
         advance(bank, 40 * DAY);
         until(bank, &format!("/v1/accounts/{ravi}"), |it| it["balance_minor"] == 800);
         let frozen = Pot::new(&[0xee; 16], 0).account().to_string();
-        let listed =
-            json!([{ "account": frozen, "currency": "INR", "held_minor": 200, "hold": null }]);
-        assert_eq!(
-            (&bank.read("/v1/holds")["holds"], &bank.read("/v1/status")["frozen_holds"]),
-            (&listed, &json!(1))
-        );
+        let listed = bank.read("/v1/holds")["holds"].clone();
+        let [hold] = &listed.as_array().unwrap()[..] else { panic!("{listed}") };
+        let seen = json!([
+            hold["account"],
+            hold["held_minor"],
+            hold["hold"],
+            hold["deposits"][0]["account"]
+        ]);
+        assert_eq!(seen, json!([frozen, 200, null, ravi]));
+        assert_eq!(bank.read("/v1/status")["frozen_holds"], 1);
+        let mistyped = format!("/v1/holds/{}/void", Pot::new(&[1; 16], 0).account());
+        assert_eq!(bank.post(&mistyped, &json!({})).0, 404);
 
         let [one, other] = ["meera", "sita"].map(|login| member(bank, login, "admin"));
         let asked = deed(&one, &format!("/v1/holds/{frozen}/void"), json!({}), "no backup has it");
@@ -257,8 +263,9 @@ async fn rebuilt_books_have_the_sums_that_were_passed_on_and_freeze_what_was_hel
         );
         let (_process, bank) = (Process::start(&dir), connect(&dir));
         assert_eq!(json(&dir, &["hold", "list"])["holds"][0]["account"], frozen);
-        for _ in 0..2 {
-            json(&dir, &["hold", "void", &frozen]);
+        for payers in [1, 0] {
+            let voided = json(&dir, &["hold", "void", &frozen, "--reason", "lost"]);
+            assert_eq!(voided["returned"].as_array().unwrap().len(), payers);
         }
         assert_eq!(balances(&bank, &all), [1_500, 800, 700]);
         assert_eq!(bank.read("/v1/accounts")["accounts"].as_array().unwrap().len(), 3);
