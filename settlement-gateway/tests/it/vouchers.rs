@@ -92,6 +92,7 @@ async fn of_two_who_hand_in_at_once_one_is_paid_and_both_are_told() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "quick: needs fonts"]
 async fn a_large_sheet_takes_two_and_only_who_has_issued_it_prints_it() {
     at_a_bank(|bank, people| {
         let (_, from) = customer(bank, &people, "Relief", "+91 98765 43210", 2_000_000);

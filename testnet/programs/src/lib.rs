@@ -1,7 +1,7 @@
 //! Where the real binaries are: beside this executable. When cargo runs this program it also knows
 //! how to build them, so one command is enough after a fresh clone.
 
-use std::ffi::OsStr;
+use std::ffi::{OsStr, OsString};
 use std::fmt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -148,6 +148,7 @@ fn bring_up_to_date(programs: &[&str]) -> Result<(), FindError> {
     let Some(cargo) = cargo else { return Ok(()) };
     let here = std::env::current_exe().map_err(FindError::Here)?;
     let mut building = building(&cargo, &binaries_dir(&here), programs);
+    remove_package_variables(&mut building, std::env::vars_os().map(|(name, _)| name));
     match building.stdin(Stdio::null()).stdout(Stdio::null()).status() {
         Ok(status) if status.success() => Ok(()),
         Ok(status) => {
@@ -159,9 +160,6 @@ fn bring_up_to_date(programs: &[&str]) -> Result<(), FindError> {
 
 fn building(cargo: &OsStr, dir: &Path, programs: &[&str]) -> Command {
     let mut command = Command::new(cargo);
-    for name in std::env::vars_os().map(|(name, _)| name).filter(|name| is_of_a_package(name)) {
-        command.env_remove(name);
-    }
     // Of the whole workspace: a part of it would have other features and compile much of it again.
     command.args(["build", "--workspace", "--manifest-path"]);
     command.arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("Cargo.toml"));
@@ -178,6 +176,12 @@ fn building(cargo: &OsStr, dir: &Path, programs: &[&str]) -> Command {
     command
 }
 
+fn remove_package_variables(command: &mut Command, inherited: impl IntoIterator<Item = OsString>) {
+    for name in inherited.into_iter().filter(|name| is_of_a_package(name)) {
+        command.env_remove(name);
+    }
+}
+
 /// Whether cargo sets this variable for what it runs, to tell it of its package. Some crates (`ring`) are built again
 /// when these change, and with them all that stands on them: minutes, here and again in the cargo that runs us.
 fn is_of_a_package(variable: &OsStr) -> bool {
@@ -191,10 +195,11 @@ mod tests {
 
     #[test]
     fn what_cargo_says_of_our_package_is_not_for_the_next_cargo() {
-        let command = building(OsStr::new("cargo"), Path::new("/t/debug"), &[HUNDI]);
+        let (mut command, names) =
+            (Command::new("cargo"), ["CARGO_MANIFEST_DIR", "CARGO_PKG_VERSION_MAJOR"]);
+        remove_package_variables(&mut command, names.map(OsString::from));
         let removed: Vec<_> = command.get_envs().filter(|(_, value)| value.is_none()).collect();
-        // Cargo runs this test, and has set both.
-        for name in ["CARGO_MANIFEST_DIR", "CARGO_PKG_VERSION_MAJOR"] {
+        for name in names {
             assert!(removed.contains(&(OsStr::new(name), None)), "{name} is passed on");
         }
         assert!(is_of_a_package(OsStr::new("OUT_DIR")));

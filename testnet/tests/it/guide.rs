@@ -107,6 +107,7 @@ impl Village {
 }
 
 #[test]
+#[ignore = "quick: needs fonts"]
 fn the_guides_commands_do_what_they_say() {
     let binaries = Binaries::find().unwrap();
     let temporary = tempfile::tempdir().unwrap();
