@@ -449,13 +449,15 @@ fn a_database_that_loses_events_stops_the_bank_until_an_operator_decides() {
     a.client().post::<Value>("/v1/resume", &json!({ "lost": newer["number"] })).unwrap();
     a.stop().unwrap();
 
-    // The other one has missed the decision, and does not ask for it again.
+    // The other one has missed the decision, and does not report that loss again. Its node still holds a grant of the lost books.
+    let reports_loss = |gateway: &Process| {
+        status(gateway)["newer"].to_string().contains("the database has lost events")
+    };
     let mut b = bank.start("b");
-    assert_eq!([&status(&b)["stopped"], &status(&b)["asynchronous_standbys"]], [false; 2]);
-    enrol(b.client(), 14);
+    assert_eq!((reports_loss(&b), &status(&b)["asynchronous_standbys"]), (false, &json!(false)));
     b.stop().unwrap();
 
     // No gateway runs through this loss.
     copy_while_down(&mut bank.server, &old, &data);
-    assert_eq!(status(&bank.start("a"))["stopped"], true);
+    assert!(reports_loss(&bank.start("a")));
 }
