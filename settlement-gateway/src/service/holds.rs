@@ -171,7 +171,7 @@ async fn deposits(app: &Service, found: &Found) -> Result<Vec<Deposit>, Problem>
     Ok(all)
 }
 
-/// What an account has paid into holds, and may get back.
+/// The total of an account's refundable deposits in holds, in minor units.
 pub(super) async fn paid_in(app: &Service, account: CustomerId) -> Result<u64, Problem> {
     let mut minor = 0;
     for pot in app.bank.ask(|bank| bank.pots().collect::<Vec<_>>()).await? {

@@ -88,9 +88,9 @@ pub struct Holding {
     pub currency: String,
     /// What lies on it.
     pub held_minor: u64,
-    /// What for; none if the register has lost that, and the money is frozen.
+    /// The hold's terms; null if the register has lost them and the money is frozen.
     pub hold: Option<Hold>,
-    /// Whose money it is, if it is frozen.
+    /// The payers' deposits, if the hold is frozen.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deposits: Vec<Deposit>,
 }
@@ -102,13 +102,13 @@ pub struct Deposit {
     pub account: String,
     /// When it was paid in, or entered again by `rebuild`.
     pub at: u64,
-    /// What is left of it.
+    /// The deposit's remaining balance, in minor units.
     pub held_minor: u64,
 }
 
 /// A frozen hold after it was voided.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Voided {
-    /// What this request has returned: nothing, if the hold was empty.
+    /// The deposits that this request refunded; empty if the hold had no balance.
     pub returned: Vec<Deposit>,
 }

@@ -65,7 +65,7 @@ impl Running {
         Self::start_by(home, desk, earlier, Clock::movable()).await
     }
 
-    /// The same, with a clock that the test has set.
+    /// Like `start_for`, with an injected clock.
     pub async fn start_by(
         home: &Home,
         desk: Desk,

@@ -1,4 +1,4 @@
-//! What a test can require of the machine, and how to detect it. `testnet/install.sh` installs each by the same name.
+//! Test prerequisites and their detection. `testnet/install.sh` installs each by the same name.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
