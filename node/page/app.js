@@ -10,11 +10,12 @@ import { useBank } from "/page/credited.js";
 import { Detail, Refund } from "/page/detail.js";
 import { ask, brought, enter, onNews, phone, table, watch } from "/page/device.js";
 import { Evening } from "/page/evening.js";
-import { Groups, tendGroups, wantedGroup } from "/page/groups.js";
+import { tendGroups } from "/page/groups.js";
 import { History } from "/page/history.js";
 import { Home } from "/page/home.js";
 import { Again, Digits, Join, Newcomer, Unusable } from "/page/join.js";
 import { Laptop } from "/page/laptop.js";
+import { screenToResume } from "/page/lazy.js";
 import { Limit } from "/page/limit.js";
 import { Lock } from "/page/lock.js";
 import { Notify, keepNotified } from "/page/notify.js";
@@ -25,6 +26,7 @@ import { isPayment, tellApart, waitsForPayee } from "/page/payment.js";
 import { People, Person, tellBank } from "/page/people.js";
 import { platform } from "/page/platform.js";
 import { isPutAway, openSale, tellWithdrawn } from "/page/sale.js";
+import { LAZY_SCREENS } from "/page/screens.js";
 import { ShortCode, Taken } from "/page/taken.js";
 import { Village, callBoxes, learn } from "/page/village.js";
 import { NewVoucher, Voucher, Vouchers } from "/page/vouchers.js";
@@ -39,7 +41,7 @@ const SAME_PURCHASE_S = 600;
 /** So long a line may take to come, or to come back, before anybody reads that there is none; milliseconds. */
 const AWAY_AFTER = 3000;
 
-const SCREENS = { Account, Again, Ask, Asked, Collect, Confirm, Detail, Digits, Evening, Groups, History, Home, Laptop, Limit, Lock, NewVoucher, Notify, Online, Pay, People, Person, Poster, Refund, ShortCode, Taken, Village, Voucher, Vouchers, ...platform.screens };
+const SCREENS = { Account, Again, Ask, Asked, Collect, Confirm, Detail, Digits, Evening, History, Home, Laptop, Limit, Lock, NewVoucher, Notify, Online, Pay, People, Person, Poster, Refund, ShortCode, Taken, Village, Voucher, Vouchers, ...LAZY_SCREENS, ...platform.screens };
 
 /** Screens at which somebody waits for a payment. */
 const AWAITING = ["Ask", "Collect", "Poster", "Online"];
@@ -47,7 +49,8 @@ const AWAITING = ["Ask", "Collect", "Poster", "Online"];
 /** Where somebody was, or wants to go. */
 function beginning() {
   if (brought.request) return { screen: "Pay", scanned: brought.request };
-  if (wantedGroup()) return { screen: "Groups", ...wantedGroup() };
+  const resumed = screenToResume();
+  if (resumed) return resumed;
   const sale = openSale();
   return sale ? { screen: "Ask", ...sale } : { screen: "Home" };
 }
@@ -147,7 +150,7 @@ function Wallet() {
   const later = () => { setPutOff(true); go("Home"); };
   // The first screen keeps what is typed; all others begin anew with each visit.
   const key = at.screen === "Home" ? language : `${language} ${at.visit}`;
-  const all = { ...bank, ...known, ...news, ...at, list, claims, isAway, isNear: known.own?.boxes.length > 0, go, look, later };
+  const all = { ...bank, ...known, ...news, ...at, route: at, list, claims, isAway, isNear: known.own?.boxes.length > 0, go, look, later };
   return html`<${Toast} arrived=${Screen !== Home && !news.arrived?.stays && news.arrived} /><${Screen} key=${key} ...${all} />
     ${platform.Overlay && html`<${platform.Overlay} key="overlay" ...${all} />`}`;
 }

@@ -11,6 +11,7 @@ import { dayOf, takings } from "/page/payment.js";
 import { platform } from "/page/platform.js";
 import { spendable } from "/page/purse.js";
 import { begin } from "/page/sale.js";
+import { Shortcuts } from "/page/shortcuts.js";
 import { cards } from "/page/waiting.js";
 import { language, money, readSum, say, switchLanguage, typing, weekday } from "/page/words.js";
 
@@ -102,10 +103,10 @@ export function Home(all) {
   const getPaid = (kind, then) => html`<button class=${kind} onClick=${then}><${Icon} name="code" />${say("get-paid")}</button>`;
   if (!types) {
     return html`<section class="screen home">${told || cover}${status}
-      <div class="body"><${Problem} text=${problem} />${waits}
+      <div class="body"><${Problem} text=${problem} />${waits}${own && html`<${Shortcuts} go=${go} />`}
         ${isAway && html`<p class="away"><${Icon} name=${isNear ? "box" : "off"} />${say(`${isNear ? "near" : "away"}${balance.can_pay_in_parts_minor > 0 ? "" : "-empty"}`)}</p>`}
         ${list.length === 0 && !isAway && html`<${Ways} isEmpty=${(account ? spendable(account, balance) : balance.left_minor) === 0} />`}
-        <div><div class="head"><h2>${list.length > 0 && say("last")}<span class="unseen">${list.length === 0 && say("last")}</span></h2>${groups}${history}</div>
+        <div><div class="head"><h2>${list.length > 0 && say("last")}<span class="unseen">${list.length === 0 && say("last")}</span></h2>${history}</div>
           ${list.slice(0, SHOWN - Math.min(waits.length, 2)).map((it) => html`<${Row} payment=${it} go=${go} isDated />`)}</div></div>
       <${Dock}>${getPaid("or", () => go("Home", { keypad: true }))}${pay("do")}</${Dock}></section>`;
   }

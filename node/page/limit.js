@@ -9,6 +9,7 @@ import { isNotified } from "/page/notify.js";
 import { Back, Bar, Dock, Icon, Sum } from "/page/parts.js";
 import { platform } from "/page/platform.js";
 import { spendable } from "/page/purse.js";
+import { Shortcuts } from "/page/shortcuts.js";
 import { whyLimit } from "/page/why.js";
 import { day, money, readSum, say, sign } from "/page/words.js";
 
@@ -36,7 +37,8 @@ export function Limit({ own, balance, account, payments, go, look }) {
   const leads = (screen, text, more) => html`<button class="leads" onClick=${() => go(screen)}><span>${text}</span><span class="soft">${more}</span><${Icon} name="next" /></button>`;
   const none = balance.ended ? "limit-ended" : all === 0 ? "no-money-why" : "no-limit-why";
   return html`<section class="screen"><${Bar} title=${say("your-money")}>${account && html`<b>${money(all, currency)}</b>`}</${Bar}>
-    <div class="body grows"><div class="steps"><h2>${say("your-limit")}</h2><${Sum} minor=${left} currency=${currency} kind="less" />
+    <div class="body grows">${own && html`<${Shortcuts} go=${go} />`}
+      <div class="steps"><h2>${say("your-limit")}</h2><${Sum} minor=${left} currency=${currency} kind="less" />
         <p>${stopped ? say("stopped-why") : expiry ? say(once < left ? "limit-once" : "limit-until", { day: day(expiry), once: money(once, currency) }) : say(none)}</p>
         ${told?.why && !stopped && html`<p class="small">${whyLimit(told.why, told.is_less, left > told.why.limit_minor)} ${left > told.why.limit_minor && say("why-stays")}</p>`}
         <p class="soft small">${say(stopped ? "stopped-again" : "limit-renews")}</p>
@@ -46,8 +48,8 @@ export function Limit({ own, balance, account, payments, go, look }) {
           <button class="or" onClick=${wish}>${say("ask-bank")}</button></div>`}
         <${Problem} text=${problem || (!asked && last?.reason)} /></div>
       ${own && html`<div>${leads("Account", say("account"), account && money(account.balance_minor, currency))}${!platform.isLoopback && leads("Lock", say("lock"), say(isLocked() ? "on" : "off"))}
-        ${leads("Groups", say("groups"))}${leads("Village", say("box"), own.boxes.length > 0 && say("box-in-reach"))}
-        ${!platform.isLoopback && leads("Notify", say("notify"), say(isNotified() ? "on" : "off"))}${leads("Vouchers", say("vouchers"))}
+        ${leads("Village", say("box"), own.boxes.length > 0 && say("box-in-reach"))}
+        ${!platform.isLoopback && leads("Notify", say("notify"), say(isNotified() ? "on" : "off"))}
         ${platform.Menu && html`<${platform.Menu} leads=${leads} />`}</div>`}
       <${FirstScreen} /></div>
     <${Dock}><${Back} go=${go} /></${Dock}></section>`;

@@ -19,7 +19,11 @@ export async function speak(wanted = localStorage.getItem(CHOSEN)) {
 }
 
 /** Adds the words of a part of the page that comes later. */
-export const learnWords = async (folder) => Object.assign(words, await (await fetch(`${folder}/${language}.json`)).json());
+export async function learnWords(folder) {
+  const learned = await (await fetch(`${folder}/${language}.json`)).json();
+  Object.assign(words, learned);
+  if (!wordFolders.includes(folder)) wordFolders.push(folder);
+}
 
 /** Switches to the next language, for good. */
 export async function switchLanguage() {

@@ -1,0 +1,18 @@
+// The screens that are loaded on demand.
+
+import { lazyScreen } from "/page/lazy.js";
+
+/** The screens that each feature's `app.js` exports. `go(name, props)` opens one. */
+const FEATURES = {
+  "/page/groups": ["Groups"],
+
+  aliases: ["Aliases"],
+
+  family: ["Family"],
+
+  statements: ["Statements"],
+};
+
+export const LAZY_SCREENS = Object.fromEntries(
+  Object.entries(FEATURES).flatMap(([feature, names]) => names.map((name) => [name, lazyScreen(feature, name)])),
+);
