@@ -294,12 +294,14 @@ impl Bank {
         snapshot: &[u8],
         past: EventHistory,
     ) -> Option<Self> {
-        let state: State = match snapshot.strip_prefix(SNAPSHOT_2) {
+        let is_format_3 = snapshot.starts_with(SNAPSHOT_3);
+        let mut state: State = match snapshot.strip_prefix(snapshot_prefix(is_format_3)) {
             Some(rest) => codec::decode(rest, usize::MAX)
                 .map(|(holds, state)| State { holds, ..state })
                 .ok()?,
             None => codec::decode(snapshot, usize::MAX).ok()?,
         };
+        state.holds.is_format_3 = is_format_3;
         network.bank(state.bank)?;
         if !state.has_recovered_checkpoints() {
             return None;
@@ -325,13 +327,18 @@ impl Image {
     }
 }
 
-/// The prefix of a format 2 snapshot. Older releases cannot decode it, so they cannot skip the activation.
 const SNAPSHOT_2: &[u8] = b"hundi journal format 2";
+const SNAPSHOT_3: &[u8] = b"hundi journal format 3";
+
+/// Older releases cannot decode a later format's prefix, so they cannot skip its activation.
+fn snapshot_prefix(is_format_3: bool) -> &'static [u8] {
+    if is_format_3 { SNAPSHOT_3 } else { SNAPSHOT_2 }
+}
 
 fn encode_state(state: &State, bytes: &mut Vec<u8>) {
     // Writing to memory does not fail.
     if state.holds.since.is_some() {
-        bytes.extend(SNAPSHOT_2);
+        bytes.extend(snapshot_prefix(state.holds.is_format_3));
         drop(borsh::to_writer(&mut *bytes, &state.holds));
     }
     drop(borsh::to_writer(bytes, state));

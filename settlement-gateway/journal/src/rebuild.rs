@@ -103,7 +103,7 @@ impl Bank {
         self.rebuild_with(now, entropy, items, (accounts, &[]), keys)
     }
 
-    /// Like [`Bank::rebuild`], and replays recovery records in their order. It activates format 2 if there are any.
+    /// Like [`Bank::rebuild`], and replays recovery records in their order. It activates the newest format if there are any.
     pub fn rebuild_with(
         &mut self,
         now: u64,

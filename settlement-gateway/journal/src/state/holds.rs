@@ -15,6 +15,9 @@ use borsh::{BorshDeserialize, BorshSerialize};
 pub(crate) struct Holds {
     /// Number of the event that activated format 2.
     pub(crate) since: Option<u64>,
+    /// Stored as the snapshot's prefix.
+    #[borsh(skip)]
+    pub(crate) is_format_3: bool,
     last_projected: u64,
     pub(crate) open: BTreeMap<EscrowId, Hold>,
     pub(crate) due: BTreeSet<(u64, EscrowId)>,
@@ -42,10 +45,11 @@ impl Holds {
 
 impl State {
     pub(super) fn raise_format(&mut self, version: u16, event: u64) -> Result<(), ApplyError> {
-        if version != FORMAT {
+        if !(2..=FORMAT).contains(&version) {
             return Err(ApplyError::Format(version));
         }
         self.holds.since.get_or_insert(event);
+        self.holds.is_format_3 |= version == 3;
         let pots: Vec<EscrowId> = self.format1_pots().collect();
         pots.into_iter().for_each(|pot| self.forget_if_empty(pot));
         Ok(())
@@ -101,7 +105,7 @@ impl State {
 impl Bank {
     /// The journal's active format.
     pub fn format(&self) -> u16 {
-        self.format_since().map_or(1, |_| FORMAT)
+        self.format_since().map_or(1, |_| if self.state.holds.is_format_3 { 3 } else { 2 })
     }
 
     /// Number of the event that activated format 2.

@@ -249,6 +249,16 @@ pub(crate) async fn record_all(app: &Service, facts: Vec<Fact>) -> Result<(), Pr
     Ok(())
 }
 
+/// Fails until journal format 3 is active. Call it before creating state that a gateway of format 2
+/// would ignore, such as a spending policy.
+pub(crate) async fn require_format_3(app: &Service) -> Result<(), Problem> {
+    if app.bank.ask(|bank| bank.format() >= 3).await? {
+        return Ok(());
+    }
+    let detail = "this feature is unavailable until the bank finishes its upgrade: try again later";
+    Err(Problem::unavailable(detail).with_code("upgrade-pending"))
+}
+
 /// Revokes the credentials returned by `find`, which receives the current time.
 pub(crate) async fn revoke(
     app: &Service,

@@ -1,4 +1,4 @@
-//! Journal format upgrade: activates format 2, and copies escrow holds and other state that must
+//! Journal format upgrade: activates the newest format, and copies escrow holds and other state that must
 //! survive a restore from the customer database into the journal. Every step is idempotent.
 
 use crate::dto::staff::Role::Admin;
@@ -26,14 +26,18 @@ pub(crate) fn commands() -> Vec<Command> {
 }
 
 /// Records that the customer database's state has been migrated into the journal. The key is the
-/// number of the journal event that activated the new format.
+/// number of the journal event that ended format 1.
 const CONVERTED: Collection<u16> = Collection::of("converted");
 
+async fn is_converted(app: &Service) -> Result<bool, Problem> {
+    let since = app.bank.ask(|bank| bank.format_since().unwrap_or(0)).await?;
+    Ok(app.with_db(move |db| CONVERTED.get(db, &since.to_be_bytes())).await?.is_some())
+}
+
 async fn state(app: &Service) -> Result<Upgrade, Problem> {
-    let (format, since) =
-        app.bank.ask(|bank| (bank.format(), bank.format_since().unwrap_or(0))).await?;
-    let converted = app.with_db(move |db| CONVERTED.get(db, &since.to_be_bytes())).await?;
-    Ok(Upgrade { format, supported: FORMAT, is_pending: converted != Some(FORMAT) })
+    let format = app.bank.ask(|bank| bank.format()).await?;
+    let is_pending = format < FORMAT || !is_converted(app).await?;
+    Ok(Upgrade { format, supported: FORMAT, is_pending })
 }
 
 async fn upgrade(Call { app, .. }: Call) -> Result<Upgrade, Problem> {
@@ -57,7 +61,7 @@ pub(crate) async fn upgrade_if_safe(app: &Service) {
     }
     if !is_private && state(app).await.is_ok_and(|it| it.format < FORMAT) {
         tracing::warn!(
-            "holds are read-only on this gateway: update all gateways, then run `hundi-gateway upgrade`"
+            "some features wait for a journal upgrade: update all gateways, then run `hundi-gateway upgrade`"
         );
     }
 }
@@ -66,8 +70,8 @@ async fn activate(app: &Service) -> Result<(), Problem> {
     if app.bank.ask(|bank| bank.fault().is_some()).await? {
         return Err(HandleError::Stopped.into());
     }
-    let before = state(app).await?;
-    if before.format < FORMAT {
+    let needs_conversion = !is_converted(app).await?;
+    if state(app).await?.format < FORMAT {
         if app.with_journal(|journal| journal.outdated_gateways()).await? > 0 {
             let detail = "a gateway of an older release is connected to this database: stop or replace it, then upgrade again";
             return Err(Problem::conflict(detail).with_code("outdated-gateways"));
@@ -80,7 +84,7 @@ async fn activate(app: &Service) -> Result<(), Problem> {
         );
     }
     let mut escrow_accounts = BTreeSet::from_iter(holds::unconverted(app).await?);
-    if before.is_pending {
+    if needs_conversion {
         escrow_accounts.extend(app.with_db(db::holds::open_legacy_bills).await?);
     }
     for escrow_account in escrow_accounts {
@@ -97,7 +101,7 @@ async fn activate(app: &Service) -> Result<(), Problem> {
     if holds::unconverted(app).await?.len() > frozen {
         return Err(Problem::unavailable("some holds are not converted yet: upgrade again"));
     }
-    if before.is_pending {
+    if needs_conversion {
         recovery_records::import(app).await?;
         let since = app.bank.ask(|bank| bank.format_since().unwrap_or(0)).await?;
         app.with_db(move |db| CONVERTED.add(db, &since.to_be_bytes(), None, FORMAT)).await?;

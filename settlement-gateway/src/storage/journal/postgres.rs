@@ -57,10 +57,10 @@ const RETRY_DELAY: Duration = Duration::from_millis(50);
 /// prove nothing, as it can fit into an existing page on a full disk.
 const DISK_PROBE: &str =
     "SET LOCAL work_mem = '64kB'; SELECT count(*) FROM generate_series(1, 100000)";
-/// Counts connections from gateways limited to journal format 1, whose `application_name` has no
-/// format suffix.
+/// Counts connections from gateways limited to an earlier journal format.
 const OUTDATED: &str = "SELECT count(*) FROM pg_stat_activity \
-     WHERE datname = current_database() AND application_name = 'hundi-gateway'";
+     WHERE datname = current_database() \
+     AND application_name IN ('hundi-gateway', 'hundi-gateway format=2')";
 const READ: &str = "SELECT first, events FROM journal WHERE first >= $1 ORDER BY first LIMIT $2";
 const CHUNK_START: &str = "SELECT max(first) FROM journal WHERE first <= $1";
 const HEAD: &str = "SELECT number FROM head WHERE name = 'journal'";
