@@ -3,6 +3,7 @@
 //! web wallet; this module does their I/O.
 
 mod client;
+mod delegate_keys;
 mod membership;
 mod time_jumps;
 mod uplink;
@@ -12,6 +13,7 @@ pub use membership::Membership;
 
 use crate::daemon::{Daemon, Remote};
 use data_encoding::BASE64;
+use delegate_keys::DelegateKeys;
 use hundi_api::Problem;
 use hundi_engine::Engine;
 use hundi_ledger::replica::Shelf;
@@ -40,6 +42,7 @@ const GROUPS_MODULE: &str = "groups.wasm";
 pub struct BankLink {
     daemon: Daemon,
     membership: Arc<Membership>,
+    delegate_keys: Arc<DelegateKeys>,
     uplinks: Mutex<Vec<(Remote, Uplink)>>,
     time: Mutex<Reading>,
 }
@@ -56,6 +59,7 @@ impl BankLink {
         let membership = Arc::new(membership);
         let link = Arc::new(Self {
             daemon,
+            delegate_keys: DelegateKeys::start(Arc::clone(&membership)),
             membership,
             uplinks: Mutex::default(),
             time: Mutex::new(Reading::now()),
@@ -79,6 +83,7 @@ impl BankLink {
     pub fn reconnect(&self) {
         self.membership.client.close_idle_connections();
         self.uplinks().iter().for_each(|(_, uplink)| uplink.reconnect());
+        self.delegate_keys.reconnect();
     }
 
     /// Reconnects if the device has slept or its clock was set.
@@ -137,6 +142,7 @@ impl BankLink {
             "/v1/bank" => json!(membership.client.bank().await?),
             "/v1/question" => json!(membership.sign(body["about"].as_str().map(str::to_owned))),
             "/v1/groups" => self.exchange_groups(&body).await?,
+            "/v1/delegate-key" => self.delegate_keys.handle(body).await?,
             "/v1/box" => {
                 json!(body["text"].as_str().and_then(BoxName::find).map(|it| it.to_string()))
             }

@@ -20,6 +20,7 @@ pub(super) fn routes(routes: Routes<Arc<ApiState>>) -> Routes<Arc<ApiState>> {
         .post("/v1/counter", "Relay a customer API request", post)
         .post("/v1/groups", "Exchange group messages with the bank", post)
         .post("/v1/vouchers/{action}", "Take, sign or read a voucher", post)
+        .post("/v1/delegate-key", "Forward a wallet request to a delegate key", post)
         .post("/v1/box", "Find a village box's name in a text", post)
         .post("/v1/boxes", "Set the village boxes to connect to", post)
 }
