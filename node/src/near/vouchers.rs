@@ -1,14 +1,17 @@
 //! Voucher relay on a village box ([`hundi_ledger::voucher`]). Shops upload claims; couriers carry
 //! them to the bank and bring back its responses. Each is a file in a directory beside the store.
 //! Losing it is harmless, because a shop resubmits a claim until it has a response.
+//!
+//! The box ranks the claims for each voucher by arrival. A shop sees the earlier claims at the
+//! till, and phones submit claims in that order, so the bank pays the first shop.
 
 use crate::home::replace_private;
 use hundi_ledger::id::{AuthorId, NetworkId};
 use hundi_ledger::replica::Replica;
 use hundi_ledger::trust::Trust;
 use hundi_ledger::voucher::{Code, KEPT_SECONDS, Number, Outcome};
-use serde::Deserialize;
-use std::collections::BTreeMap;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::PathBuf;
 
@@ -26,6 +29,17 @@ pub(super) struct VoucherSyncRequest {
     payee: Option<String>,
     /// Whether it takes open claims to the bank.
     carries: bool,
+    /// Whether it understands ranks. Older wallets do not.
+    #[serde(default)]
+    ranked: bool,
+}
+
+/// A claim or answer in the box's response.
+#[derive(Debug, Serialize)]
+#[serde(untagged)]
+pub(super) enum RelayedCode {
+    Plain(String),
+    Ranked { code: String, rank: usize },
 }
 
 /// Whose signatures count, and what time each bank has signed.
@@ -49,6 +63,8 @@ struct VoucherRecord {
     text: String,
     until: u32,
     outcome: Option<Outcome>,
+    /// The number of shops that presented this voucher earlier.
+    rank: usize,
 }
 
 /// See the module.
@@ -62,7 +78,14 @@ fn read(network: &NetworkId, text: &str) -> Option<(Code, ClaimKey, VoucherRecor
     let code = Code::read(network, text).ok()?;
     let (number, until, payee, outcome) = code.about()?;
     let text = code.text();
-    Some((code, (number, payee), VoucherRecord { text, until, outcome }))
+    Some((code, (number, payee), VoucherRecord { text, until, outcome, rank: 0 }))
+}
+
+/// Parses a stored file: the rank, a space and the code. Earlier releases stored only the code.
+fn read_stored(network: &NetworkId, text: &str) -> Option<(ClaimKey, VoucherRecord)> {
+    let (_, key, record) = read(network, text)?;
+    let rank = text.split_once(' ').and_then(|(rank, _)| rank.parse().ok()).unwrap_or(0);
+    Some((key, VoucherRecord { rank, ..record }))
 }
 
 impl VoucherStore {
@@ -76,7 +99,7 @@ impl VoucherStore {
         &mut self,
         Banks(trust, times): &Banks,
         visit: &VoucherSyncRequest,
-    ) -> Vec<String> {
+    ) -> Vec<RelayedCode> {
         let (dir, network) = (&self.dir, trust.network().id());
         let path = |(number, payee): &ClaimKey| dir.join(format!("{number}-{payee}"));
         let held = self.held.get_or_insert_with(|| {
@@ -85,10 +108,7 @@ impl VoucherStore {
                 .flatten()
                 .flatten()
                 .filter_map(|it| fs::read_to_string(it.path()).ok());
-            texts
-                .filter_map(|text| read(&network, &text))
-                .map(|(_, place, held)| (place, held))
-                .collect()
+texts.filter_map(|text| read_stored(&network, &text)).collect()
         });
         // By the bank's time: a box that was without power may not know its own.
         let is_old = |place: &ClaimKey, it: &VoucherRecord| {
@@ -96,33 +116,47 @@ impl VoucherStore {
         };
         held.extract_if(.., |place, it| is_old(place, it))
             .for_each(|(place, _)| drop(fs::remove_file(path(&place))));
-        for (code, place, new) in
+let mut presented = BTreeSet::new();
+for (code, place, mut new) in
             visit.codes.iter().take(AT_ONCE).filter_map(|text| read(&network, text))
         {
-            let rank =
-                |it: &VoucherRecord| (it.outcome.is_some(), it.outcome == Some(Outcome::Again));
-            let has_room = || {
-                held.len() < HELD_MAX.0
-                    && held.keys().filter(|it| it.0 == place.0).count() < HELD_MAX.1
-            };
-            let is_news = held.get(&place).map_or_else(has_room, |old| rank(&new) > rank(old));
+if new.outcome.is_none() { presented.insert(place.0); }
+let progress = |it: &VoucherRecord| (it.outcome.is_some(), it.outcome == Some(Outcome::Again));
+let old = held.get(&place);
+new.rank = old.map_or_else(|| held.keys().filter(|it| it.0 == place.0).count(), |it| it.rank);
+let has_room = held.len() < HELD_MAX.0 && new.rank < HELD_MAX.1;
+let is_news = old.map_or(has_room, |old| progress(&new) > progress(old));
             if !is_news || is_old(&place, &new) || code.verify(trust, place.1.bank).is_err() {
                 continue;
             }
             // Where it cannot be made, writing says why.
             drop(fs::create_dir_all(dir));
-            if let Err(error) = replace_private(&path(&place), new.text.as_bytes()) {
+let stored = format!("{} {}", new.rank, new.text);
+if let Err(error) = replace_private(&path(&place), stored.as_bytes()) {
                 tracing::warn!(%error, "failed to persist a voucher: it is held in memory only");
             }
             held.insert(place, new);
         }
         let payee: Option<AuthorId> = visit.payee.as_ref().and_then(|it| it.parse().ok());
-        let is_wanted = |(_, whose): &ClaimKey, it: &VoucherRecord| {
-            if it.outcome.is_some() { Some(*whose) == payee } else { visit.carries }
-        };
-        let mut wanted: Vec<_> = held.iter().filter(|(place, it)| is_wanted(place, it)).collect();
-        // What ends soonest cannot wait for the next courier.
-        wanted.sort_by_key(|(place, it)| (times.get(&place.1.bank.0) >= Some(&it.until), it.until));
-        wanted.into_iter().take(AT_ONCE).map(|(_, it)| it.text.clone()).collect()
-    }
+let mut first_open = BTreeMap::new();
+for ((number, _), it) in held.iter().filter(|(_, it)| it.outcome.is_none()) {
+    let first = first_open.entry(*number).or_insert(it.rank);
+    *first = it.rank.min(*first);
+}
+let is_presented = |number: &Number| visit.ranked && presented.contains(number);
+let is_wanted = |(number, whose): &ClaimKey, it: &VoucherRecord| match it.outcome {
+    _ if is_presented(number) => true,
+    Some(_) => Some(*whose) == payee,
+    // An older courier would reorder rival claims, so it gets them one at a time.
+    None => visit.carries && (visit.ranked || first_open.get(number) == Some(&it.rank)),
+};
+let mut wanted: Vec<_> = held.iter().filter(|(place, it)| is_wanted(place, it)).collect();
+// A shop at its till comes first, then the claims that cannot wait for the next courier.
+wanted.sort_by_key(|((number, shop), it)| {
+    let is_expired = times.get(&shop.bank.0) >= Some(&it.until);
+    (!is_presented(number), is_expired, it.until, it.rank)
+});
+let relay = |it: &VoucherRecord| if visit.ranked { RelayedCode::Ranked { code: it.text.clone(), rank: it.rank } } else { RelayedCode::Plain(it.text.clone()) };
+wanted.into_iter().take(AT_ONCE).map(|(_, it)| relay(it)).collect()
+}
 }

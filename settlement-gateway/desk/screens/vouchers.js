@@ -15,6 +15,7 @@ import { money, say } from "/desk/words.js";
 const EVERY_MS = 10_000;
 
 const what = ({ count, each_minor: minor, currency }) => say("sheet-of", { count, sum: money(minor, currency) });
+const isFunded = (sheet) => sheet.state === "open" || (sheet.state !== "redeemed" && sheet.returned_minor === 0);
 const State = ({ state, until }) => html`${say(`sheet-${state}`)} ${["open", "ended"].includes(state) && html`<${Moment} at=${until - 1} />`}`;
 
 function List({ account }) {
@@ -96,6 +97,8 @@ export function Sheet({ place }) {
       [say("sheet-printed"), sheet.printed && html`<${Moment} at=${sheet.printed} />`],
       [say("sheet-bound"), sheet.bound_to && html`<a href=${to(["devices", sheet.bound_to])}>${say("device")}</a>`],
     ]} />${!sheet.printed && html`<${PrintSheet} ...${sheet} />`}
-    ${sheet.state === "open" && html`<p class="buttons"><${Offer} kind="vouchers-stop" sheet=${sheet.sheet} /></p>`}
+    ${sheet.state === "stopped" && isFunded(sheet) && html`<p class="soft">${say("sheet-still-pays")}</p>`}
+    ${isFunded(sheet) && html`<p class="buttons">${sheet.state === "open" && html`<${Offer} kind="vouchers-stop" sheet=${sheet.sheet} />`}
+      <${Offer} kind="vouchers-void" sheet=${sheet.sheet} /></p>`}
     <${Table} label=${say("screen-vouchers")} rows=${sheet.vouchers.map((it) => ({ ...it, id: it.number }))} columns=${columns} />`)}`;
 }

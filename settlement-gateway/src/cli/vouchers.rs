@@ -66,9 +66,22 @@ pub(crate) enum VoucherCommand {
         #[arg(value_parser = parse_sheet)]
         sheet: u32,
     },
-    /// Cancel a lost sheet and refund its unredeemed vouchers.
+    /// Cancel a sheet.
+    ///
+    /// Shops that accept its vouchers offline are still paid. The rest is refunded a week after
+    /// the last day.
     Stop {
         /// Eight-digit number of the voucher batch (sheet).
+        #[arg(value_parser = parse_whole_sheet)]
+        sheet: u32,
+        #[command(flatten)]
+        why: AuditReason,
+    },
+    /// Void a stolen or unused sheet and refund it at once.
+    ///
+    /// Shops that accepted its vouchers offline are not paid.
+    Void {
+        /// Eight-digit sheet number.
         #[arg(value_parser = parse_whole_sheet)]
         sheet: u32,
         #[command(flatten)]
@@ -145,6 +158,9 @@ pub(super) fn execute(client: &Client, command: VoucherCommand) -> Result<Report
         VoucherCommand::Stop { sheet, why } => {
             one(why.attach_to(client).post(&format!("/v1/vouchers/{sheet}/stop"), &json!({}))?)
         }
+VoucherCommand::Void { sheet, why } => {
+one(why.attach_to(client).post(&format!("/v1/vouchers/{sheet}/void"), &json!({}))?)
+}
         VoucherCommand::Take { account, code } => {
             let redemption: RedeemedVoucher = client.post(
                 "/v1/vouchers/take",
@@ -193,7 +209,7 @@ fn print(
         };
         write().map_err(|it| Failure {
             error: anyhow!(
-                "sheet {number} was not printed: {:#}. See `voucher print` and `voucher stop`",
+                "sheet {number} was not printed: {:#}. See `voucher print` and `voucher void`",
                 it.error
             ),
             ..it
@@ -213,6 +229,8 @@ fn render(sheet: &Sheet, zone: &Zone) -> Result<String, Failure> {
             format!("expired {until}; the rest is refunded a week later")
         }
         State::Ended => format!("expired {until}; {back} refunded"),
+State::Stopped if sheet.returned_minor == 0 => format!(
+"stopped; shops that accept its vouchers offline are still paid\n  the rest is refunded a week after {until}\n  if it was stolen, use `voucher void`"),
         State::Stopped => format!("stopped; {back} refunded"),
     };
     let what =
@@ -228,11 +246,12 @@ fn render(sheet: &Sheet, zone: &Zone) -> Result<String, Failure> {
                 paragraph(&label, &redeemed.as_ref().map_or("not redeemed".to_owned(), by))
             }
         };
+let unpaid = if voucher.redeemed.is_some() { "duplicate" } else { "claimed" };
         shown.extend(
             voucher
                 .again
                 .iter()
-                .map(|it| paragraph(&" ".repeat(16), &format!("duplicate, not paid: {}", by(it)))),
+                .map(|it| paragraph(&" ".repeat(16), &format!("{unpaid}, not paid: {}", by(it)))),
         );
     }
     Ok(shown)

@@ -59,7 +59,8 @@ pub enum State {
     /// The vouchers have expired. Shops have seven more days to submit those that their wallets
     /// already accepted; the unredeemed value is then refunded.
     Ended,
-    /// The voucher batch was cancelled, and its unredeemed value is refunded.
+    /// The voucher batch was cancelled or voided. Until `returned_minor` shows the refund, shops
+    /// that accepted its vouchers offline are still paid.
     Stopped,
 }
 
@@ -120,7 +121,7 @@ pub struct Voucher {
     /// The successful redemption, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub redeemed: Option<RedemptionAttempt>,
-    /// Later redemption attempts, which were not paid.
+    /// Unpaid attempts: duplicates, and claims that arrived after the funds had returned.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub again: Vec<RedemptionAttempt>,
 }

@@ -3,6 +3,7 @@
 //! A sheet is a batch of vouchers issued together. One escrow hold in the journal funds the sheet,
 //! and each redemption pays out of that hold. The database indexes sheets by number.
 
+mod cancel;
 pub(crate) mod codes;
 pub(crate) mod cover;
 pub(crate) mod customer_issued;
@@ -46,9 +47,8 @@ pub(super) fn commands() -> Vec<Command> {
         act(
             Support,
             "/v1/vouchers/{id}/stop",
-            "Stop a sheet and return unredeemed funds",
-            stop_sheet,
-        ),
+"Cancel a sheet, still paying shops that accept its vouchers offline", cancel::cancel_by_staff),
+act(Reviewer, "/v1/vouchers/{id}/void", "Void a sheet and return unredeemed funds at once", cancel::void_by_staff),
         // Printing and redeeming carry secret voucher codes, so they skip the change-request
         // workflow, which would copy the codes into the audit log.
         change(
@@ -187,6 +187,7 @@ fn render(
     hold: &Hold,
 ) -> Result<SheetResponse, StoreError> {
     let state = match hold.ending() {
+None | Some(Ending::Expired) if vouchers::is_cancelled(db, &sheet.reference)? => State::Stopped,
         None if now < sheet.until => State::Open,
         None | Some(Ending::Expired) => State::Ended,
         Some(Ending::Captured) => State::Redeemed,
@@ -356,8 +357,8 @@ async fn show(Call { app, at: number, .. }: Call) -> Result<SheetResponse, Probl
     Ok(response)
 }
 
-/// Cancels a voucher batch (sheet) if it is still open, and returns unredeemed funds to the payer.
-async fn stop(app: &Service, sheet: Sheet, actor: Actor) -> Result<SheetResponse, Problem> {
+/// Voids a voucher batch (sheet) if it is still open, and returns unredeemed funds to the payer.
+async fn void(app: &Service, sheet: Sheet, actor: Actor) -> Result<SheetResponse, Problem> {
     if let Some(hold) = holds::find(app, sheet.escrow()).await?.filter(|it| it.end.is_none()) {
         if sheet.is_cover {
             tokens::before_stop(app, &sheet).await?;
@@ -365,10 +366,6 @@ async fn stop(app: &Service, sheet: Sheet, actor: Actor) -> Result<SheetResponse
         holds::cancel(app, hold, actor).await?;
     }
     sheet_response(app, sheet).await
-}
-
-async fn stop_sheet(Call { app, at: sheet, number, .. }: Call) -> Result<SheetResponse, Problem> {
-    stop(&app, find_sheet(&app, &sheet).await?, Actor::Staff(number)).await
 }
 
 async fn print(

@@ -130,6 +130,8 @@ pub(crate) enum Fact {
     /// The idempotency key of a refund made under journal format 1, which stored such keys only in
     /// the database. Newer refunds carry the key in their own journal event.
     RefundKey(RefundKey),
+    /// A voucher sheet pays only claims for vouchers that shops accepted offline.
+    SheetCancelled { reference: Id },
 }
 
 /// The assignment of an account to a customer login.
@@ -179,6 +181,7 @@ impl Fact {
             | Self::Erased { .. }
             | Self::Revoked { .. }
             | Self::SecretRetired { .. }
+            | Self::SheetCancelled { .. }
             | Self::Till(_)
             | Self::TillExplained { .. }
             | Self::TillCash { .. }

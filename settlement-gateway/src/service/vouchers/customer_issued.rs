@@ -2,8 +2,8 @@
 //! (sheet) of one, and must pass all the checks of an ordinary payment.
 
 use super::{
-    codes, draft, find_sheet, load_issued, missing, redeem, sheet_response, sheet_responses,
-    sheets_of_owner, stop,
+    cancel, codes, draft, find_sheet, load_issued, missing, redeem, sheet_response, sheet_responses,
+    sheets_of_owner,
 };
 use crate::dto::vouchers::{MakeVoucher, Sheet as SheetResponse, Sheets, State};
 use crate::service::command::{self, act, change, read};
@@ -16,7 +16,7 @@ use crate::service::payments::pay::decode_entries;
 use crate::service::posting::holds;
 use crate::service::posting::transfer::Transfer;
 use crate::service::{Service, parse_author};
-use crate::storage::db::vouchers::Sheet;
+use crate::storage::db::vouchers::{self, Sheet};
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::{Actor, EscrowId};
 use hundi_node::money::{decimals, show};
@@ -42,6 +42,8 @@ pub(crate) fn commands() -> Vec<command::Command<CurrentCustomer>> {
 
 /// Maximum number of open vouchers per customer.
 const OPEN_MAX: usize = 5;
+/// Maximum number of unexpired vouchers per customer, including cancelled ones.
+const UNEXPIRED_MAX: usize = 25;
 /// Allowed amount of a voucher, in major units.
 const AMOUNT_RANGE: RangeInclusive<u64> = 5..=1_000;
 /// Default and maximum validity of a voucher, in seconds.
@@ -83,15 +85,12 @@ async fn create_voucher(call: Call, body: MakeVoucher) -> Result<SheetResponse, 
     }
     // The lock stops concurrent requests from exceeding the limit on open vouchers.
     let guard = app.cache.voucher_lock.lock().await;
-    let accounts = me.all_accounts();
-    let open = app.bank.ask(move |bank| {
-        let sheets = accounts
-            .iter()
-            .flat_map(|it| bank.holds_of(*it))
-            .filter_map(|it| Sheet::from_terms(&it.terms));
-        sheets.filter(|it| it.by.is_none() && !it.is_cover && it.until > made).count()
-    });
-    if open.await? >= OPEN_MAX && holds::find(&app, EscrowId::new(&reference, 0)).await?.is_none() {
+    let [open, unexpired] = count_vouchers(&app, me.all_accounts(), made).await?;
+    if (open >= OPEN_MAX || unexpired >= UNEXPIRED_MAX) && holds::find(&app, EscrowId::new(&reference, 0)).await?.is_none() {
+        if unexpired >= UNEXPIRED_MAX {
+            let detail = "you have cancelled too many vouchers: wait until one of them expires";
+            return Err(Problem::conflict(detail).with_code("many-cancelled"));
+        }
         let detail = format!("you have {OPEN_MAX} open vouchers: use or cancel one first");
         return Err(Problem::conflict(detail).with_code("many-vouchers"));
     }
@@ -116,6 +115,22 @@ async fn create_voucher(call: Call, body: MakeVoucher) -> Result<SheetResponse, 
     drop(guard);
     let sheet = load_issued(&app, &new).await?;
     with_code(&app, &sheet, sheet_response(&app, sheet.clone()).await?).await
+}
+
+/// Counts the open vouchers that these accounts made, then all funded and unexpired ones.
+async fn count_vouchers(app: &Service, accounts: Vec<CustomerId>, now: u64) -> Result<[usize; 2], Problem> {
+    let read = app.bank.ask(move |bank| {
+        let sheets = accounts.iter().flat_map(|it| bank.holds_of(*it)).filter_map(|it| Sheet::from_terms(&it.terms));
+        sheets.filter(|it| it.by.is_none() && !it.is_cover && it.until > now).collect::<Vec<_>>()
+    });
+    let unexpired = read.await?;
+    app.with_db(move |db| {
+        let mut open = 0;
+        for sheet in &unexpired {
+            open += usize::from(!vouchers::is_cancelled(db, &sheet.reference)?);
+        }
+        Ok([open, unexpired.len()])
+    }).await
 }
 
 async fn with_code(
@@ -152,9 +167,7 @@ fn is_own(me: &Customer, sheet: &Sheet) -> bool {
 async fn withdraw(Call { app, by: me, at: number, .. }: Call) -> Result<SheetResponse, Problem> {
     let sheet =
         Some(find_sheet(&app, &number).await?).filter(|it| is_own(&me, it)).ok_or_else(missing)?;
-    // Customers cannot cancel a voucher that staff issued or that only their own phone can spend.
-    // They could otherwise pay an offline merchant with it and cancel before the merchant redeems
-    // it, leaving no signed proof of fraud.
+    // Staff-issued vouchers belong to their recipients, and a lost bound one is worthless.
     if sheet.bound_to.is_some() || sheet.by.is_some() {
         let detail = "only the bank can stop a printed sheet or a bound voucher. Unused money returns automatically a week after its last day";
         return Err(Problem::forbidden(detail).with_code("voucher-stays"));
@@ -165,5 +178,5 @@ async fn withdraw(Call { app, by: me, at: number, .. }: Call) -> Result<SheetRes
         return sheet_response(&app, sheet).await;
     }
     let actor = Actor::Account(CustomerId(sheet.account));
-    stop(&app, sheet, actor).await
+    cancel::cancel(&app, sheet, actor).await
 }

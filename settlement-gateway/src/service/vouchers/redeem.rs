@@ -3,7 +3,7 @@
 //! A claim is a signed request to pay a voucher to a merchant who accepted it offline; any phone
 //! may relay it. A sheet is a batch of vouchers, and `place` is a voucher's position in it.
 
-use super::by_number;
+use super::{by_number, cancel};
 use super::codes::{self, ShortCode};
 use crate::bank::handle::AskBankError;
 use crate::dto::vouchers::{ClaimResponses, RedeemVoucher, RedeemedVoucher, RedemptionAttempt};
@@ -32,11 +32,43 @@ use std::time::Duration;
 
 /// Maximum number of voucher claims processed per request.
 const CLAIMS_MAX: usize = 100;
-/// Maximum number of duplicate redemption attempts recorded per voucher.
-const DUPLICATES_MAX: usize = 8;
+/// Precedes claims whose customer is still at the till, so that a refusal costs the shop nothing.
+const AT_TILL: &str = "at-till ";
 /// Brute-force limits on wrongly typed voucher codes: per voucher in total, per caller per hour,
 /// and per caller group (all customers or all staff) per hour.
 const FAILED_ATTEMPTS_MAX: (u32, u32, u32) = (5, 10, 200);
+
+/// The way in which a voucher reached the bank.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Channel {
+    /// Its code was presented to the bank.
+    Direct,
+    /// A shop's claim, before the shop completes the sale.
+    AtTill,
+    /// A shop's claim, possibly after the goods were handed over.
+    Offline,
+}
+
+/// Whether a funded, unredeemed voucher is kept for a shop that may have accepted it offline.
+///
+/// A maker who redeemed their own voucher would bypass that wait, so their claim only cancels it.
+/// A shop may still accept the staff-issued gift vouchers that it funded.
+async fn is_withheld(app: &Service, sheet: &Sheet, to: CustomerId, channel: Channel) -> Result<bool, Problem> {
+    if (sheet.by.is_none() || channel == Channel::Direct) && cancel::is_maker(app, sheet, to).await? {
+        if channel == Channel::Direct {
+            if holds::bank_time(app).await? >= sheet.until {
+                return Err(refusal(Outcome::Late));
+            }
+            let detail = "a voucher cannot be redeemed by the customer who paid for it: unused money returns a week after it expires";
+            return Err(Problem::conflict(detail).with_code("voucher-own"));
+        }
+        if app.bank.ask(|bank| bank.format() >= 3).await? {
+            cancel::cancel(app, sheet.clone(), Actor::Account(to)).await?;
+        }
+        return Ok(true);
+    }
+    Ok(channel != Channel::Offline && cancel::is_cancelled(app, sheet).await?)
+}
 
 /// Posts a voucher's redemption. Returns the credited account and whether this call credited it, or
 /// the reason why the voucher is unpaid.
@@ -46,6 +78,7 @@ async fn capture(
     place: u16,
     to: CustomerId,
     by: &RedemptionAttempt,
+channel: Channel,
 ) -> Result<Result<(CustomerId, bool), Outcome>, Problem> {
     let pot = sheet.escrow();
     let Some(hold) = holds::find(app, pot).await? else {
@@ -54,6 +87,8 @@ async fn capture(
     let ended = |ending| if ending == Ending::Expired { Outcome::Late } else { Outcome::Stopped };
     let refusal = if let Some(ending) = hold.ending() {
         Ok(ended(ending))
+    } else if !hold.progress.redeemed.contains(&place) && is_withheld(app, sheet, to, channel).await? {
+        Ok(Outcome::Stopped)
     } else if find_open_account(app, to).await?.is_none_or(|it| it.currency != hold.terms.currency)
     {
         Ok(Outcome::NoAccount)
@@ -94,18 +129,28 @@ async fn redeem(
     place: u16,
     to: CustomerId,
     (mark, by): (String, RedemptionAttempt),
+channel: Channel,
 ) -> Result<Outcome, Problem> {
     let (pot, number) = (sheet.escrow(), Number { sheet: sheet.sheet, place });
-    let (paid, is_new) = match capture(app, sheet, place, to, &by).await? {
+    let (paid, is_new) = match capture(app, sheet, place, to, &by, channel).await? {
         Ok(paid) => paid,
-        Err(outcome) => return Ok(outcome),
+        Err(outcome) => {
+            if channel != Channel::Direct && holds::find(app, pot).await?.is_some_and(|it| it.end.is_some()) {
+                cancel::record_unpaid(app, sheet, place, by).await?;
+                if (channel, outcome) == (Channel::Offline, Outcome::Stopped) {
+                    cancel::flag_maker(app, sheet, place, to).await?;
+                }
+            }
+            return Ok(outcome);
+        }
     };
+    if channel == Channel::Offline && paid != to && cancel::is_maker(app, sheet, paid).await? {
+        cancel::flag_maker(app, sheet, place, to).await?;
+    }
     let own = mark.clone();
     let updated_log = app.with_db(move |db| {
         REDEMPTIONS.update(db, (&id(number), Some(pot.account().0)), |redemption_log| {
             let mut redemption_log = RedemptionLog { place, ..redemption_log.clone() };
-            let is_noted =
-                |it: &RedemptionAttempt| (&it.account, &it.device) == (&by.account, &by.device);
             match &redemption_log.first {
                 _ if is_new => redemption_log.first = Some((mark.clone(), by.clone())),
                 // The voucher was already paid to this account, but the database has no record of
@@ -116,13 +161,7 @@ async fn redeem(
                     redemption_log.first = Some((mark.clone(), by.clone()))
                 }
                 None if paid == to => {}
-                Some((_, first)) if is_noted(first) => {}
-                _ if redemption_log.again.len() < DUPLICATES_MAX
-                    && !redemption_log.again.iter().any(is_noted) =>
-                {
-                    redemption_log.again.push(by.clone())
-                }
-                _ => {}
+_ => redemption_log.add_unpaid(&by),
             }
             redemption_log
         })
@@ -204,13 +243,15 @@ async fn is_recovering(app: &Service) -> Result<bool, Problem> {
 
 /// Processes the signed redemption requests (claims) that a phone uploads for itself or for other
 /// merchants, and returns bank-signed outcomes. Also reports which of the phone's redeemed vouchers
-/// were presented again. Skips invalid claims and other banks' vouchers.
+/// were presented again. Skips invalid claims and other banks' vouchers. Claims are decided in the
+/// order given, which is the order in which a box saw them.
 pub(crate) async fn redeem_claims(
     app: &Service,
     phone: AuthorId,
     account: CustomerId,
     texts: &str,
 ) -> Result<ClaimResponses, Problem> {
+let channel = if texts.starts_with(AT_TILL) { Channel::AtTill } else { Channel::Offline };
     let (trust, bank, texts) = (trust(app).await?, app.number, texts.to_owned());
     let read = crate::service::blocking(move || {
         let codes = texts
@@ -246,7 +287,9 @@ pub(crate) async fn redeem_claims(
                     by: None,
                     signed,
                 };
-                let outcome = match redeem(app, &sheet, number.place, to, (device, by)).await {
+// A courier must not obtain a refusal in another shop's name.
+let channel = if payee == phone { channel } else { Channel::Offline };
+let outcome = match redeem(app, &sheet, number.place, to, (device, by), channel).await {
                     Err(refused) if refused.has_code("voucher-frozen") => continue,
                     outcome => outcome?,
                 };
@@ -375,7 +418,7 @@ fn refusal(outcome: Outcome) -> Problem {
             ("voucher-late", "this voucher has expired: its money returns to the payer")
         }
         Outcome::Stopped => {
-            ("voucher-stopped", "this voucher was stopped: its money was returned to the payer")
+            ("voucher-stopped", "this voucher was stopped: its money returns to the payer")
         }
         Outcome::NoAccount => {
             ("voucher-no-account", "this voucher needs an open account in its currency")
@@ -398,7 +441,7 @@ async fn redeem_directly(
         by,
         signed: None,
     };
-    match redeem(app, &sheet, place, to, (CustomerId(random()?).to_string(), by)).await? {
+    match redeem(app, &sheet, place, to, (CustomerId(random()?).to_string(), by), Channel::Direct).await? {
         Outcome::Paid | Outcome::Again => {
             let number = Number { sheet: sheet.sheet, place }.to_string();
             Ok(RedeemedVoucher {

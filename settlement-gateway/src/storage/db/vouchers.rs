@@ -23,6 +23,8 @@ use serde::{Deserialize, Serialize};
 /// Voucher batches (sheets), keyed by batch number. They are kept when a customer's personal data
 /// is erased, because shops may still redeem them, and name the customer only by account id.
 const SHEETS: Collection<Sheet> = Collection::of("voucher sheet");
+/// The references of cancelled sheets, projected from the journal.
+const CANCELLED: Collection<bool> = Collection::of("cancelled voucher sheet");
 /// The identifying number of each voucher batch, indexed by the account that funds it.
 const OWNED: Collection<u32> = Collection::of("own voucher sheet");
 /// Voucher batches whose hand-typed codes are not yet in [`SHORT_CODES`]. Deriving the codes needs
@@ -48,6 +50,8 @@ const GRACE_SECONDS: u64 = 7 * 86_400;
 // Store-and-forward relays must keep a shop's redemption request for longer than the grace period,
 // or they could drop one that the bank would still pay.
 const _: () = assert!(GRACE_SECONDS < KEPT_SECONDS as u64);
+/// Maximum number of unpaid redemption attempts recorded per voucher.
+const UNPAID_MAX: usize = 8;
 /// Maximum attempts to pick an unused voucher batch number at random. With 90 % of numbers taken,
 /// the chance that all fail is 1 in 500 billion.
 const NUMBER_DRAWS_MAX: usize = 256;
@@ -98,6 +102,17 @@ pub(crate) struct RedemptionLog {
     /// redemptions.
     pub(crate) first: Option<(String, RedemptionAttempt)>,
     pub(crate) again: Vec<RedemptionAttempt>,
+}
+
+impl RedemptionLog {
+    /// Records an unpaid attempt, once per account and device.
+    pub(crate) fn add_unpaid(&mut self, by: &RedemptionAttempt) {
+        let mut known = self.first.iter().map(|(_, it)| it).chain(&self.again);
+        let is_known = known.any(|it| (&it.account, &it.device) == (&by.account, &by.device));
+        if !is_known && self.again.len() < UNPAID_MAX {
+            self.again.push(by.clone());
+        }
+    }
 }
 
 /// An alert for a shop that a voucher it redeemed was submitted again.
@@ -188,6 +203,14 @@ pub(crate) fn id(Number { sheet, place }: Number) -> Vec<u8> {
 
 pub(crate) fn sheet(db: &dyn Database, number: u32) -> Result<Option<Sheet>, StoreError> {
     SHEETS.get(db, &number.to_be_bytes())
+}
+
+pub(crate) fn is_cancelled(db: &dyn Database, reference: &[u8; 16]) -> Result<bool, StoreError> {
+    Ok(CANCELLED.get(db, reference)?.is_some())
+}
+
+pub(crate) fn cancel_stmt(reference: &[u8; 16]) -> Result<SqlStatement, StoreError> {
+    CANCELLED.adding(reference, None, &true)
 }
 
 pub(crate) fn sheets_for_account(

@@ -45,6 +45,8 @@ pub(super) struct Sheet {
     until: u64,
     is_own: bool,
     is_stopped: bool,
+    /// Only claims are paid, and the money stays held.
+    is_cancelled: bool,
     /// Whether the register has lost it. It may have been printed, so the bank does not print it again.
     is_recovered: bool,
     /// Each voucher's codes, once they were handed out.
@@ -61,7 +63,7 @@ impl Sheet {
             each,
             until,
             is_own: false,
-            is_stopped: false,
+            is_stopped: false, is_cancelled: false,
             is_recovered: false,
             printed: Vec::new(),
             paid_to,
@@ -74,7 +76,7 @@ impl Sheet {
     }
 
     fn is_open(&self, model: &Model) -> bool {
-        self.held(model) > 0 && model.now < self.until
+        self.held(model) > 0 && model.now < self.until && !self.is_cancelled
     }
 
     fn can_pay(&self, model: &Model) -> bool {
@@ -226,7 +228,7 @@ fn redeem(
     is_claim: bool,
     word: &str,
 ) -> Verdict {
-    let Sheet { from, each, until, is_stopped, .. } = model.sheets[at];
+    let Sheet { from, each, until, is_stopped, is_cancelled, .. } = model.sheets[at];
     let is_late = model.now >= until;
     let allowed: &[&str] = match model.sheets[at].paid_to[place] {
         Some(first) if first == to && is_claim => &["had", "paid", "again"],
@@ -235,6 +237,7 @@ fn redeem(
         None if is_stopped && is_late => &["stopped", "late"],
         None if is_stopped => &["stopped"],
         None if model.now >= until + GRACE => &["late"],
+None if is_cancelled && !is_claim => &["stopped"],
         None if is_late && !is_claim && !(model.is_bank_time_behind && word == "paid") => &["late"],
         None => {
             ensure!(["paid", "again"].contains(&word), "a good voucher does not pay: {word}");
@@ -250,7 +253,8 @@ fn redeem(
 fn stop(model: &Model, draw: &mut Draw) -> Option<Action> {
     let at = draw.pick(&model.sheets, |it| it.is_open(model))?;
     let sheet = &model.sheets[at];
-    let path = format!("/v1/vouchers/{}/stop", sheet.number);
+let is_void = !sheet.is_own;
+let path = format!("/v1/vouchers/{}/{}", sheet.number, if is_void { "void" } else { "stop" });
     let request = if sheet.is_own {
         Request::by(sheet.from, path, json!({}))
     } else {
@@ -260,7 +264,8 @@ fn stop(model: &Model, draw: &mut Draw) -> Option<Action> {
         if !model.sheets[at].paid_to.contains(&None) && response.status == 409 {
             return Ok("redeemed");
         }
-        model.sheets[at].is_stopped = true;
+        model.sheets[at].is_stopped = is_void;
+model.sheets[at].is_cancelled |= response.body["state"] == "stopped";
         response.expect(200).map(|()| "done")
     }))
 }

@@ -1,5 +1,7 @@
 //! Vouchers in shops without a network, and in a customer's wallet.
 
+mod till;
+
 use super::village::{BOXES, Street};
 use super::{ask, copied, keep, keeps_page};
 use crate::accessible::Judge;
@@ -186,9 +188,9 @@ fn fifty_are_printed_and_redeemed_in_three_shops_without_a_network() {
             [names[0], names[1], names[2], "Not redeemed"].map(|it| rows.matches(it).count()),
             [17, 17, 16, 1]
         );
-        follow(&meera, "Cancel sheet");
+        follow(&meera, "Void sheet");
         meera.write("#field-why", "It was lost").unwrap();
-        meera.press("Cancel sheet").unwrap();
+        meera.press("Void sheet").unwrap();
         meera.sees("Change request").unwrap();
         assert_eq!(
             [0, 1, 2].map(|at| balance(&bank, names[at]) - before[at]),

@@ -4,6 +4,7 @@ use super::{Access, Fact};
 use crate::dto::cash::CountAdjustment;
 use crate::storage::db::guardians::{self, Link};
 use crate::storage::db::rows::SqlStatement;
+use crate::storage::db::vouchers::cancel_stmt;
 use crate::storage::db::{
     Database, compat, customer_details, erase, holders, kill_switches, notes, revocations, staff,
     tills,
@@ -66,6 +67,7 @@ impl Fact {
                 let by = CountAdjustment { at, deed: request.to_string(), change_minor };
                 tills::explain_stmts(db, &till.to_string(), by)?
             }
+Self::SheetCancelled { reference } => vec![cancel_stmt(&reference)?],
             Self::TillCash { till, reference } => tills::assign_cash_stmts(&till, &reference)?,
             Self::RefundKey(key) => key.store_stmts(),
             Self::TokensIssued { ref tokens } => tokens
