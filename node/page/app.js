@@ -30,6 +30,7 @@ import { LAZY_SCREENS } from "/page/screens.js";
 import { ShortCode, Taken } from "/page/taken.js";
 import { Village, callBoxes, learn } from "/page/village.js";
 import { NewVoucher, Voucher, Vouchers } from "/page/vouchers.js";
+import { withVouchers } from "/page/voucher-sale.js";
 import { language, say, speak } from "/page/words.js";
 
 /** How often the device is asked what is new, milliseconds. */
@@ -82,8 +83,9 @@ function Wallet() {
   const news = useArrived({ ...bank, payments: known?.payments }, at, go);
   const claims = useClaims(device.state === "open" && Boolean(known?.own?.joined));
   const isAway = useAway(Boolean(known?.own) && !known.own.frozen && (!known.own.online || bank.isSilent));
+  const credits = useMemo(() => withVouchers(bank.credits, claims, known?.balance?.currency), [bank.credits, claims, known?.balance?.currency]);
   /** All payments, whichever way they went, the newest first. */
-  const list = useMemo(() => [...(known?.payments ?? []).filter(isPayment), ...bank.credits].sort((one, other) => other.time - one.time), [known?.payments, bank.credits]);
+  const list = useMemo(() => [...(known?.payments ?? []).filter(isPayment), ...credits].sort((one, other) => other.time - one.time), [known?.payments, credits]);
   const look = useCallback(async () => {
     try {
       const own = await phone();

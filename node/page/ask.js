@@ -10,7 +10,8 @@ import { Back, Bar, Dock, Icon, Sum } from "/page/parts.js";
 import { bankNow, called, sureness } from "/page/payment.js";
 import { platform } from "/page/platform.js";
 import { begin, cancelled, end, noteCancelled, openSale, pays, takeBack } from "/page/sale.js";
-import { takeScanned } from "/page/taken.js";
+import { isShort, takeScanned } from "/page/taken.js";
+import { PaidInPart } from "/page/voucher-sale.js";
 import { clock, date, say } from "/page/words.js";
 
 /** For how long a code on the wall can be paid, seconds. */
@@ -23,10 +24,10 @@ function useOwn({ uri }) {
   return own;
 }
 
-const Scan = ({ go, kind = "do" }) => html`<button class=${kind} onClick=${() => go("Collect")}><${Icon} name="scan" />${say("scan-payer")}</button>`;
+const Scan = ({ go, kind = "do" }) => html`<button class=${kind} onClick=${() => go("Collect", { isForSale: true })}><${Icon} name="scan" />${say("scan-payer")}</button>`;
 
 /** The payee's code, until it is paid. */
-export function Ask({ own: phone, request, memo, payments, isAway, isNear, received, go }) {
+export function Ask({ own: phone, request, memo, whole, claims, payments, isAway, isNear, received, go }) {
   const own = useOwn(request);
   const come = payments.filter((it) => it.direction === "in" && pays(it, request) && it.state !== "delivered");
   // Of two who pay at the same moment one is refused, and the sale is paid.
@@ -47,13 +48,14 @@ export function Ask({ own: phone, request, memo, payments, isAway, isNear, recei
   if (request.expires < bankNow(phone)) {
     return html`<section class="screen"><${Bar} title=${title} />
       <div class="middle" role="status"><p class="name">${say("ended")}</p><p class="soft">${say("ended-why", { time: clock(request.expires) })}</p><${Scan} kind="or" go=${go} /></div>
-      <${Dock}>${cancel}<button class="do" onClick=${instead(async () => go("Ask", await begin(request.amount_minor, memo)))}>${say("new-code")}</button></${Dock}></section>`;
+      <${Dock}>${cancel}<button class="do" onClick=${instead(async () => go("Ask", await begin(request.amount_minor, memo, whole)))}>${say("new-code")}</button></${Dock}></section>`;
   }
   const poster = instead(async () => go("Poster", { request: await ask("/v1/requests", { memo, standing: true, expires_s: POSTER_S }), memo }));
   return html`<section class="screen">
     <${Bar} title=${title}><span class="soft small">${say("good-until", { time: clock(request.expires) })}</span></${Bar}>
     <div class="middle"><div class="bill"><div class="stub">
-        ${request.amount_minor ? html`<${Sum} minor=${request.amount_minor} currency=${request.currency} />` : html`<b>${say("any-sum")}</b>`}${memo && html`<p class="who">${memo}</p>`}</div>
+        ${request.amount_minor ? html`<${Sum} minor=${request.amount_minor} currency=${request.currency} />` : html`<b>${say("any-sum")}</b>`}${memo && html`<p class="who">${memo}</p>`}
+        <${PaidInPart} sale=${{ request, memo, whole }} claims=${claims} go=${go} /></div>
         <${Code} text=${request.uri} kind="request" /></div>
       <div role="status"><p class="lead">${say("hold")}</p><p class="soft small two-lines">${platform.requestHint?.(request, phone) ?? say(isAway && !isNear ? "hold-away" : "hold-online")}</p></div>
       <div class="links">${!request.amount_minor && html`<button class="text" onClick=${poster}>${say("poster")}</button>`}
@@ -81,10 +83,11 @@ export function Poster({ own: phone, request, memo, go }) {
 const last = {};
 
 /** Reads a payment, or its receipt, off the other phone's screen. */
-export function Collect({ own, balance, payments, received, go, look, scanned, isPayer }) {
+export function Collect({ own, balance, payments, received, go, look, scanned, isPayer, isForSale }) {
   const [part, setPart] = useState("");
   const read = async (text) => {
-    if (isVoucher(text)) return takeScanned(text, { own, balance, go });
+    if (isVoucher(text)) return takeScanned(text, { own, balance, go, isForSale });
+    if (own && isShort(text)) return go("ShortCode", { typed: text.trim(), isForSale });
     if (!isPayment(text)) {
       // Whoever wanted to pay still may.
       if (isPayer) return go("Pay", { scanned: text });

@@ -1,5 +1,7 @@
 // Vouchers that this phone has taken, and those that it carries for other shops. Each is kept as a claim, which pays its shop alone, and
 // is handed to the bank and to boxes until the bank's signed answer has come.
+//
+// A box ranks rival claims for one voucher by arrival. Phones submit them in that order, so the first shop is paid whoever syncs first.
 
 import { useEffect, useState } from "/page/vendor/preact.js";
 import { ask, phone } from "/page/device.js";
@@ -11,6 +13,10 @@ const [BANK, BOX_PORT] = ["bank", 4250];
 const [LOOK_EVERY, AGAIN, PATIENCE] = [1000, 10_000, 15_000];
 /** So seldom the bank is asked whether somebody has come second with a voucher that it has paid, milliseconds. */
 const SELDOM = 60_000;
+/** The longest wait for the bank or a box while the customer is at the till, milliseconds. */
+const TILL_WAIT_MS = 1500;
+/** The rank of a claim that no box has ranked. */
+const UNRANKED = 100;
 /** Codes in one question. */
 const AT_ONCE = 40;
 /** For so long after a voucher's end news of it may come, and for so long a shop keeps its own; seconds. */
@@ -20,6 +26,8 @@ const [NEWS_S, KEPT_S] = [14 * 86_400, 400 * 86_400];
 export const isVoucher = (text) => /VOUCHER:/i.test(text);
 /** Whether the bank has paid a claim. */
 export const isPaid = ({ outcome }) => outcome === "paid" || outcome === "again";
+/** Whether a claim is paid or expected to be. */
+export const counts = (claim) => isPaid(claim) || !(claim.outcome || claim.isSecond);
 
 const now = () => Math.floor(Date.now() / 1000);
 
@@ -49,33 +57,87 @@ const alone = (work) => navigator.locks.request("vouchers", work);
 const idOf = ({ number, payee }) => `${number} ${payee}`;
 const all = () => [...records.values()];
 
+const rankOf = (claim) => claim.rank ?? UNRANKED;
+
+/** Groups records by voucher number, each group in order of rank. */
+function byVoucher(claims) {
+  const groups = new Map();
+  for (const it of claims.sort((one, other) => rankOf(one) - rankOf(other))) groups.set(it.number, [...(groups.get(it.number) ?? []), it]);
+  return groups;
+}
+
+/** Whether `rival` shows that the voucher of an unanswered claim was spent before. */
+const precedes = (rival, claim) => (rival.outcome ? isPaid(rival) || rival.outcome === "had" : rankOf(rival) < rankOf(claim));
+
+/** All records, newest first. Those that a rival precedes are marked `isSecond`. */
+function listed() {
+  const mark = (it, _, rivals) => ({ ...it, isSecond: !it.outcome && rivals.some((rival) => precedes(rival, it)) });
+  return [...byVoucher(all()).values()].flatMap((group) => group.map(mark)).sort((one, other) => (other.time ?? 0) - (one.time ?? 0));
+}
+
 /** When each was last asked, by the page's own clock. */
 const asked = new Map();
 
-/** Checks a voucher and keeps it. Returns its record's `id`, and whether this phone had taken it before. */
-export const take = (text, currency) => alone(async () => {
+/** The number of vouchers being checked at the till. Background submission waits, so that it cannot overtake a check. */
+let checking = 0;
+
+/** Asks the boxes for an earlier claim or, without a box, asks the bank, which at the till also refuses a cancelled voucher. */
+async function checkAtTill(claim, own) {
+  const timeout = new Promise((resolve) => setTimeout(resolve, TILL_WAIT_MS));
+  if (own.boxes.length > 0) return Promise.race([timeout, Promise.allSettled(own.boxes.map((name) => atBox(name, [claim])))]);
+  if (!own.online || own.digits || all().some((it) => it.number === claim.number && it.id !== claim.id)) return;
+  // A late response is dropped: the goods may be gone by then, so the claim is resubmitted as one accepted offline.
+  const response = await Promise.race([timeout, ask("/v1/account/vouchers", { about: `at-till ${claim.code}` })]);
+  if (response) await hear(response.codes);
+}
+
+/** Checks a voucher and stores it with `details`. Returns its record's `id`, and whether this phone had taken it before. */
+export async function take(text, currency, own, details) {
   const claim = await ask("/v1/vouchers/take", { text, currency });
   const id = idOf(claim);
-  if (!records.has(id)) await load();
-  if (records.has(id)) return { id, again: true };
-  await write([{ ...claim, id, time: now() }]);
-  asked.clear();
-  look();
-  return { id };
+  checking += 1;
+  try {
+    const before = await alone(async () => {
+      if (!records.has(id)) await load();
+      const rivals = all().filter((it) => it.number === claim.number);
+      const known = rivals.find((it) => it.is_own);
+      if (!known) await write([{ ...claim, ...details, id, rank: rivals.length > 0 ? UNRANKED + 1 : undefined }]);
+      return known;
+    });
+    if (before) return { id: before.id, again: true };
+    await checkAtTill(records.get(id), own).catch(() => {});
+    return { id };
+  } finally {
+    checking -= 1;
+    asked.clear();
+    look();
+  }
+}
+
+/** Stores a voucher that the bank has paid by its short code. Returns the same as `take`. */
+export const keepRedeemed = ({ number, amount_minor }, details) => alone(async () => {
+  const before = all().find((it) => it.is_own && it.number === number);
+  const record = before ?? { ...details, id: number, number, amount_minor, until: details.time, is_own: true };
+  await write([{ ...record, code: undefined, outcome: "paid" }]);
+  return { id: record.id, again: Boolean(before) };
 });
 
-/** Its owner has read what became of a claim. */
-export const markRead = (id) => alone(() => write([{ ...records.get(id), read: records.get(id).outcome }])).catch(() => {});
+/** Its owner has read that a claim is in this state. */
+export const markRead = (id, state) => alone(() => write([{ ...records.get(id), read: state }])).catch(() => {});
 
-/** Keeps what is news in the codes of the bank or a box. The device checks every signature. */
+/** Stores new claims, answers and ranks. The bank and older boxes send bare codes. The device checks every signature. */
 const hear = (codes) => alone(async () => {
-  const [known, changed] = [new Set(all().map((it) => it.code)), new Map()];
-  for (const text of codes.filter((it) => !known.has(it))) {
+  const [known, changed] = [new Map(all().map((it) => [it.code, it])), new Map()];
+  for (const { code: text, rank } of codes.map((it) => (it.code ? it : { code: it }))) {
+    const same = known.get(text);
+    // A claim that is second at any box stays second.
+    if (same && rank > (same.rank ?? -1)) changed.set(same.id, { ...(changed.get(same.id) ?? same), rank });
+    if (same) continue;
     const said = await ask("/v1/vouchers/read", { text }).catch(() => null);
     const [id, { code, outcome } = {}] = [said && idOf(said), said ?? {}];
     const before = changed.get(id) ?? records.get(id);
     if (!said || (said.is_own && !before)) continue;
-    if (!before) changed.set(id, { ...said, id });
+    if (!before) changed.set(id, { ...said, id, rank });
     else if (outcome && (!before.outcome || outcome === "again")) changed.set(id, { ...before, code, outcome, isLeft: false });
     // The box still lacks the answer.
     else if (!outcome && before.isLeft) changed.set(id, { ...before, isLeft: false });
@@ -93,20 +155,28 @@ function some(wanted) {
 }
 
 async function atBank() {
-  const claims = some(all().filter((it) => !it.outcome));
+  const open = all().filter((it) => !it.outcome);
+  const rivals = byVoucher(open);
+  const claims = [...new Set(some(open).flatMap((it) => rivals.get(it.number)))].slice(0, AT_ONCE);
   await hear((await ask("/v1/account/vouchers", { about: claims.map((it) => it.code).join(" ") })).codes);
   if (all().some((it) => !it.outcome && !sent.has(it.id))) asked.delete(BANK);
 }
 
-async function atBox(name) {
-  const left = some(all().filter((it) => (it.is_own ? !it.outcome : it.outcome && !it.isLeft)));
-  const question = { codes: left.map((it) => it.code), payee: all().filter((it) => it.is_own).sort((one, other) => other.time - one.time)[0]?.payee, carries: carries() };
+/** Whether a box needs a record. A shop's own answers warn other shops while the voucher is valid. */
+const isForBox = (it) => (it.outcome ? it.code && !it.isLeft && (!it.is_own || now() < it.until) : it.is_own);
+
+async function atBox(name, left = some(all().filter(isForBox))) {
+  const payee = all().filter((it) => it.is_own && it.payee).sort((one, other) => other.time - one.time)[0]?.payee;
+  // Earlier claims go first, because this box may not know them.
+  const earlier = all().filter((it) => !it.outcome && left.some((own) => own.number === it.number && precedes(it, own)));
+  const codes = [...earlier, ...left].sort((one, other) => rankOf(one) - rankOf(other)).map((it) => it.code);
+  const question = { codes, payee, carries: carries(), ranked: true };
   const socket = Object.assign(new WebSocket(`ws://${host(name)}:${BOX_PORT}/v1/vouchers`), { binaryType: "arraybuffer" });
   const { data } = await new Promise((done, failed) => {
     Object.assign(socket, { onopen: () => socket.send(new TextEncoder().encode(JSON.stringify(question))), onmessage: done, onclose: failed });
     setTimeout(failed, PATIENCE);
   }).finally(() => socket.close());
-  await alone(() => write(left.filter((it) => !it.is_own && records.get(it.id) === it).map((it) => ({ ...it, isLeft: true }))));
+  await alone(() => write(left.filter((it) => it.outcome && records.get(it.id) === it).map((it) => ({ ...it, isLeft: true }))));
   await hear(JSON.parse(new TextDecoder().decode(data)));
 }
 
@@ -114,10 +184,10 @@ const busy = new Set();
 
 async function look() {
   const isOpen = all().some((it) => !it.outcome);
-  const listens = all().some((it) => it.is_own && it.outcome === "paid" && now() < it.until + NEWS_S);
+  const listens = all().some((it) => it.is_own && it.code && it.outcome === "paid" && now() < it.until + NEWS_S);
   const isWanted = isOpen || listens || carries();
   const own = isWanted && !document.hidden && (await phone().catch(() => null));
-  if (!own) return;
+  if (!own || checking > 0) return;
   const here = [...(own.online && !own.digits && (isOpen || listens) ? [BANK] : []), ...own.boxes];
   // Whoever comes back asks at once.
   for (const name of asked.keys()) here.includes(name) || asked.delete(name);
@@ -135,7 +205,7 @@ export function useClaims(isOpen) {
   const [claims, setClaims] = useState([]);
   useEffect(() => {
     if (!isOpen) return;
-    const told = () => setClaims(all().sort((one, other) => (other.time ?? 0) - (one.time ?? 0)));
+    const told = () => setClaims(listed());
     watchers.add(told);
     alone(load).then(look, () => {});
     const timer = setInterval(look, LOOK_EVERY);

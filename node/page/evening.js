@@ -5,6 +5,7 @@ import { Problem } from "/page/codes.js";
 import { Dock, Icon, Small, Sum } from "/page/parts.js";
 import { dayOf, takings } from "/page/payment.js";
 import { useShare } from "/page/picture.js";
+import { paidTowards } from "/page/voucher-sale.js";
 import { date, day, money, say } from "/page/words.js";
 
 /** The parts of a day, and the hour at which each ends. */
@@ -19,7 +20,7 @@ function Tally({ count }) {
   return html`<span class="tally" role="img" aria-label=${String(count)}>${fives.map((strokes) => html`<i class=${strokes === 5 ? "five" : ""} style=${{ "--strokes": Math.min(strokes, 4) }} />`)}</span>`;
 }
 
-export function Evening({ list, balance, account, go }) {
+export function Evening({ claims, list, balance, account, go }) {
   const now = Date.now() / 1000;
   const [today, sum] = [dayOf(now), (minor) => money(minor, balance.currency)];
   const sold = list.filter((it) => it.time >= today);
@@ -29,6 +30,9 @@ export function Evening({ list, balance, account, go }) {
   const rows = TIMES.map(([name]) => [name, takings(sold.filter((it) => timeOf(it) === name))]).map(([name, it]) => [name, it.count, sum(earned(it) + it.returned)]);
   if (all.returns > 0) rows.push(["refund", all.returns, `− ${sum(all.returned)}`]);
   const notes = [all.waits > 0 && say("day-waits", { sum: sum(all.waits) }), all.disputed > 0 && say("day-disputed", { sum: sum(all.disputed) })].filter(Boolean);
+  const sales = new Map(claims.filter((it) => it.time >= today && it.sale?.total > 0).map(({ sale }) => [sale.id, sale]));
+  const change = [...sales.values()].reduce((minor, sale) => minor + Math.max(0, paidTowards(claims, sale) - sale.total), 0);
+  if (change > 0) notes.push(say("sale-day-change", { sum: sum(change) }));
   const name = balance.name ?? account?.name ?? "hundi";
   const [share, problem] = useShare();
   const card = {

@@ -4,15 +4,18 @@ import { ask } from "/page/device.js";
 
 const KEPT = "sale";
 
+/** The last unpaid sale, even if its request has expired. */
+export const storedSale = () => JSON.parse(localStorage.getItem(KEPT) ?? "null");
+
 /** The request that waits to be paid, with what it is for; nothing when there is none. */
 export function openSale() {
-  const sale = JSON.parse(localStorage.getItem(KEPT) ?? "null");
+  const sale = storedSale();
   return sale && sale.request.expires > Date.now() / 1000 ? sale : null;
 }
 
-/** Asks for a sum. */
-export async function begin(minor, memo) {
-  const sale = { request: await ask("/v1/requests", { amount_minor: minor || null, memo }), memo };
+/** Asks for a sum, which may be the rest of a `whole` sale. */
+export async function begin(minor, memo, whole) {
+  const sale = { request: await ask("/v1/requests", { amount_minor: minor || null, memo }), memo, whole };
   localStorage.setItem(KEPT, JSON.stringify(sale));
   return sale;
 }

@@ -1,11 +1,13 @@
 // A voucher in a shop: what the phone has checked, what it cannot know, and what the bank has answered.
 
-import { html, useEffect, useState } from "/page/vendor/preact.js";
-import { isPaid, markRead, take } from "/page/claims.js";
+import { html, useEffect, useLayoutEffect, useRef, useState } from "/page/vendor/preact.js";
+import { counts, isPaid, keepRedeemed, markRead, take } from "/page/claims.js";
 import { Problem } from "/page/codes.js";
 import { atCounter, why } from "/page/online.js";
 import { Back, Bar, Dock, Icon, Sum, Yet } from "/page/parts.js";
-import { openSale } from "/page/sale.js";
+import { bankNow } from "/page/payment.js";
+import { openSale, storedSale } from "/page/sale.js";
+import { paidTowards, requestRest, wholeOf } from "/page/voucher-sale.js";
 import { clock, day, has, money, say, shortDay } from "/page/words.js";
 
 /** The last moment of something that ends then. */
@@ -17,54 +19,84 @@ export const refusal = (refused) => (refused.status === 0 ? say("not-reached") :
 /** A scanner that types says the same once more with its Enter key: that is no second voucher. */
 let taking = null;
 
+/** The time and sale of a voucher taken now. If it was scanned from a sale's screen, that sale counts even after its code has expired. */
+const details = (own, isForSale) => ({ time: Math.floor(bankNow(own)), sale: wholeOf(isForSale ? storedSale() : openSale()) });
+
+/** Whether this phone made the voucher. Claiming it would cancel it. */
+const isOwn = (text) => JSON.parse(localStorage.getItem("vouchers") ?? "[]").some((it) => it.vouchers && text.includes(it.vouchers[0].code));
+
 /** Takes what a scanner has read, and shows it. */
-export async function takeScanned(text, { own, balance, go }) {
+export async function takeScanned(text, { own, balance, go, isForSale = false }) {
   if (!own) throw new Error(say("voucher-phones"));
-  if (taking?.text !== text.trim()) taking = { text: text.trim(), done: take(text, balance.currency) };
-  go("Taken", await taking.done.finally(() => { taking = null; }));
+  if (isOwn(text)) throw new Error(say("refused-voucher-own"));
+  if (taking?.text !== text.trim()) taking = { text: text.trim(), done: take(text, balance.currency, own, details(own, isForSale)) };
+  go("Taken", { ...(await taking.done.finally(() => { taking = null; })), isAtTill: true });
   return true;
 }
 
-/** Whether its shop has to read what became of a claim. */
-export const isNews = (it) => it.is_own && it.outcome && it.outcome !== "paid" && it.read !== it.outcome;
+const stateOf = (claim) => claim.outcome ?? (claim.isSecond ? "second" : "open");
 
-const marks = (claim) => (isPaid(claim) ? "●●●" : claim.outcome ? "✕" : "◔");
+/** Whether its shop has to read what became of a claim. */
+export const isNews = (it) => it.is_own && !["open", "paid", it.read].includes(stateOf(it));
+
+const marks = (claim) => (isPaid(claim) ? "●●●" : counts(claim) ? "◔" : "✕");
 
 /** One in a list. */
 export const ClaimRow = ({ claim, currency, go }) => html`<button class="line" onClick=${() => go("Taken", { id: claim.id })}>
-  <span class="who">${claim.number}</span><b class="much ${claim.outcome && !isPaid(claim) ? "gone" : ""}">+ ${money(claim.amount_minor, currency)}</b>
-  <span class="who soft small">${shortDay(claim.time)} · ${say(`claim-${claim.outcome ?? "open"}`)}</span><span class="marks much ${isPaid(claim) ? "sure" : ""}">${marks(claim)}</span></button>`;
+  <span class="who">${claim.number}</span><b class="much ${counts(claim) ? "" : "gone"}">+ ${money(claim.amount_minor, currency)}</b>
+  <span class="who soft small">${shortDay(claim.time)} · ${say(`claim-${stateOf(claim)}`)}</span><span class="marks much ${isPaid(claim) ? "sure" : ""}">${marks(claim)}</span></button>`;
 
-/** `again` says that it was scanned once more. */
-export function Taken({ claims, id, again, balance, go }) {
+/** The sale's total, the vouchers' part, and the rest or the change. */
+function SaleSummary({ total, paid, currency, isAtTill }) {
+  const sum = money(Math.abs(total - paid), currency);
+  return html`<dl class="sale"><dt>${say("sale-total")}</dt><dd>${money(total, currency)}</dd>
+      <dt>${say("vouchers")}</dt><dd>${money(paid, currency)}</dd></dl>
+    ${isAtTill && html`<p class="name">${say(paid < total ? "sale-due" : paid > total ? "sale-change" : "sale-covered", { sum })}</p>`}<hr />`;
+}
+
+/** The checks that an unanswered claim has passed, and the remaining risk. */
+const Pending = ({ claim }) => html`<p class="checked"><${Icon} name="shield" />${say("claim-checked")}</p>
+  <p class="small"><b>${say("claim-first")}</b> ${say(claim.rank === 0 ? "claim-box" : claim.is_bound ? "claim-bound" : "claim-paper")}</p>
+  <p class="soft small">${say("claim-until", { time: lastMoment(claim.until) })}</p>`;
+
+/** `again` says that it was scanned once more, and `isAtTill` that its sale is in progress. */
+export function Taken({ claims, id, again, isAtTill, balance: { currency }, go }) {
   const claim = claims.find((it) => it.id === id);
-  useEffect(() => { if (claim && isNews(claim)) markRead(id); }, [claim?.outcome]);
+  const [state, sale] = [claim && stateOf(claim), !again && claim?.sale];
+  const paid = sale && paidTowards(claims, sale);
+  const [problem, setProblem] = useState("");
+  const updating = useRef(null);
+  useEffect(() => { if (claim && isNews(claim)) markRead(id, state); }, [state]);
+  useLayoutEffect(() => { if (sale && isAtTill) updating.current = requestRest(sale, paid).catch((it) => setProblem(it.message)); }, [paid]);
   if (!claim) return html`<section class="screen" aria-busy="true"></section>`;
-  const state = claim.outcome ?? "open";
-  const isGone = again || (claim.outcome && !isPaid(claim));
-  const stands = `${marks(claim)} ${say(`claim-${state}`)}`;
-  return html`<section class="screen"><${Bar} title=${say("voucher-number", { number: claim.number })} />
+  const leave = (next) => () => Promise.resolve(updating.current).then(next);
+  const due = sale && isAtTill ? sale.total - paid : 0;
+  return html`<section class="screen taken"><${Bar} title=${say("voucher-number", { number: claim.number })} />
     <div class="slip"><div class="lines" role="status">
-      ${isPaid(claim) && !again ? html`<p class="lead checked"><${Icon} name="tick" />${say(`claim-${state}`)}</p>` : html`<${Yet}>${again ? `✕ ${say("claim-had")}` : stands}</${Yet}>`}
-      <${Sum} minor=${claim.amount_minor} currency=${balance.currency} kind=${isGone ? "gone" : ""} />
+      ${isPaid(claim) && !again ? html`<p class="lead checked"><${Icon} name="tick" />${say(`claim-${state}`)}</p>`
+        : html`<${Yet}>${again ? `✕ ${say("claim-had")}` : `${marks(claim)} ${say(`claim-${state}`)}`}</${Yet}>`}
+      <${Sum} minor=${claim.amount_minor} currency=${currency} kind=${again || !counts(claim) ? "gone" : ""} />
+      ${sale?.total > 0 && html`<${SaleSummary} total=${sale.total} paid=${paid} currency=${currency} isAtTill=${isAtTill} />`}
       ${again ? html`<p class="lead">${say("claim-before", { time: shortDay(claim.time) })}</p>`
-        : claim.outcome ? html`<p>${say(`claim-${state}-why`)}</p>` : html`<p class="checked"><${Icon} name="shield" />${say("claim-checked")}</p>
-        <p class="lead">${say("claim-first")}</p><p>${say(claim.is_bound ? "claim-bound" : "claim-paper")}</p>
-        <p class="soft small">${say("claim-until", { time: lastMoment(claim.until) })}</p>`}</div></div>
-    <${Dock}><button class="or" onClick=${() => go("Collect")}>${say("voucher-next")}</button>
-      <button class="do" onClick=${() => (openSale() ? go("Ask", openSale()) : go("Home"))}>${say("done")}</button></${Dock}></section>`;
+        : state === "open" ? html`<${Pending} claim=${claim} />` : html`<p>${say(`claim-${state}-why`)}</p>`}</div><${Problem} text=${problem} /></div>
+    <${Dock}><button class="or" onClick=${leave(() => go("Collect"))}>${say("voucher-next")}</button>
+      <button class="do" onClick=${leave(() => (openSale() ? go("Ask", openSale()) : go("Home")))}>
+        ${due > 0 ? say("sale-ask", { sum: money(due, currency) }) : say("done")}</button></${Dock}></section>`;
 }
 
 /** Whether a text is a short code as it is printed. */
 export const isShort = (text) => /^\s*\w{4}-\w{4}-\w{4}\s*$/.test(text);
 
 /** A short code, which only the bank can check. */
-export function ShortCode({ typed = "", go }) {
+export function ShortCode({ typed = "", own, balance, isForSale, go }) {
   const [code, setCode] = useState(typed);
   const [{ isBusy, problem, taken }, setState] = useState({});
+  // The bank has paid, so a full storage must not look like a refusal.
+  const show = (taken) => keepRedeemed(taken, details(own, isForSale)).then((it) => go("Taken", { ...it, isAtTill: true }), () => setState({ taken }));
   const send = () => {
     setState({ isBusy: true });
-    atCounter("/v1/vouchers/take", { code }).then((taken) => setState({ taken }), (refused) => setState({ problem: refused.status === 0 ? say("short-away") : refusal(refused) }));
+    atCounter("/v1/vouchers/take", { code }).then((taken) => (taken.currency === balance.currency ? show(taken) : setState({ taken })),
+      (refused) => setState({ problem: refused.status === 0 ? say("short-away") : refusal(refused) }));
   };
   if (taken) {
     return html`<section class="screen green"><${Bar} title=${say("voucher-number", taken)} />

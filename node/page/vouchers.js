@@ -12,11 +12,13 @@ import { platform } from "/page/platform.js";
 import { payFromPurse } from "/page/purse.js";
 import { Slip } from "/page/slip.js";
 import { ClaimRow, lastMoment, refusal } from "/page/taken.js";
-import { money, readSum, say, sign, span } from "/page/words.js";
+import { date, money, readSum, say, sign, span } from "/page/words.js";
 
 const [KEPT, SIGNED] = ["vouchers", "vouchers-signed"];
 /** Days for which one can be made. */
 const DAYS = [1, 7, 30];
+/** The time after expiry in which shops can still submit a voucher, seconds. */
+const GRACE_S = 7 * 86_400;
 /** So many of those that were taken are listed: the bank has all. */
 const LISTED = 200;
 /** So many signatures are remembered: five are open at a time. */
@@ -32,9 +34,13 @@ function store(name, all) {
   }
 }
 
-/** The open ones as the bank has last told them. */
+/** Whether a cancelled or expired voucher is still kept for a shop that may have accepted it offline. */
+const isReturning = (it) => ["stopped", "ended"].includes(it.state) && it.by === null && it.redeemed === 0 && it.returned_minor === 0;
+const returnsOn = ({ until }) => ({ day: date(until + GRACE_S) });
+
+/** The open and returning ones as the bank has last told them. */
 const kept = () => stored(KEPT);
-const keep = (sheets) => store(KEPT, sheets.filter((it) => it.state === "open" && it.vouchers));
+const keep = (sheets) => store(KEPT, sheets.filter((it) => (it.state === "open" && it.vouchers) || isReturning(it)));
 const others = ({ sheet }) => kept().filter((it) => it.sheet !== sheet);
 
 /** The `code` that this phone has signed of a bound one, and the `name` of its shop. No list makes it forget: a second signature is fraud. */
@@ -49,10 +55,13 @@ export function Vouchers({ own, balance, claims, go }) {
   const show = (sheet) => unlock(sheet.each_minor).then(() => go("Voucher", { sheet }), ({ message }) => setProblem(message));
   const row = (it) => html`<button class="leads" onClick=${() => show(it)}><b>${money(it.each_minor, it.currency)}</b>
     <span class="soft small">${signedOf(it) ? say("to", signedOf(it)) : say("voucher-until", { time: lastMoment(it.until) })}</span><${Icon} name="next" /></button>`;
-  const [open, taken] = [sheets.filter((it) => it.until > bankNow(own)), claims.filter((it) => it.is_own)];
+  const [open, taken] = [sheets.filter((it) => it.vouchers && it.until > bankNow(own)), claims.filter((it) => it.is_own)];
+  const returning = sheets.filter(isReturning).map((it) => html`<p class="leads"><b>${money(it.each_minor, it.currency)}</b>
+    <span class="soft small">${say("voucher-returns-on", returnsOn(it))}</span></p>`);
   return html`<section class="screen"><${Bar} title=${say("vouchers")} />
     <div class="body grows"><${Problem} text=${problem} /><p>${say("vouchers-why")}</p>
       ${open.length > 0 && html`<div><h2>${say("vouchers-own")}</h2>${open.map(row)}</div>`}
+      ${returning.length > 0 && html`<div><h2>${say("vouchers-returning")}</h2>${returning}</div><p class="soft small">${say("vouchers-returning-why")}</p>`}
       <div class="links"><button class="text" onClick=${() => go("Collect")}>${say("voucher-scan")}</button><button class="text" onClick=${() => go("ShortCode")}>${say("short-type")}</button></div>
       ${taken.length > 0 && html`<div><h2>${say("vouchers-taken")}</h2>${taken.slice(0, LISTED).map((it) => html`<${ClaimRow} claim=${it} currency=${balance.currency} go=${go} />`)}</div>`}</div>
     <${Dock}><${Back} go=${go} /><button class="do" onClick=${() => go("NewVoucher")}>${say("voucher-make")}</button></${Dock}></section>`;
@@ -122,11 +131,11 @@ export function Voucher({ sheet, own, go }) {
   const signed = signedOf(sheet);
   if (sheet.bound_to && !signed) return html`<${SignOver} sheet=${sheet} own=${own} go=${go} />`;
   const stop = async () => {
-    if (!confirm(say("voucher-stop-sure"))) return;
+    if (!confirm(say("voucher-stop-sure", returnsOn(sheet)))) return;
     try {
-      const { redeemed } = await atCounter(`/v1/vouchers/${sheet.sheet}/stop`, {});
-      keep(others(sheet));
-      redeemed > 0 ? setProblem(say("voucher-was-used")) : go("Vouchers");
+      const stopped = await atCounter(`/v1/vouchers/${sheet.sheet}/stop`, {});
+      keep([stopped, ...others(sheet)]);
+      stopped.redeemed > 0 ? setProblem(say("voucher-was-used")) : go("Vouchers");
     } catch (refused) {
       setProblem(refusal(refused));
     }

@@ -8,7 +8,7 @@ import { Icon, Seal } from "/page/parts.js";
 import { called, isUrgent, sureness, waitsForPayee } from "/page/payment.js";
 import { cancelled, noteCancelled } from "/page/sale.js";
 import { isNews, lastMoment } from "/page/taken.js";
-import { choose, counted, unasked } from "/page/village.js";
+import { carries, choose, counted, unasked } from "/page/village.js";
 import { date, has, money, say } from "/page/words.js";
 
 const Card = ({ name, mark, text, children }) =>
@@ -39,13 +39,13 @@ function ofVillage(own, go) {
 /** What became of a voucher, unless it was simply paid; and those that the bank has not answered. */
 function ofVouchers(claims, currency, go) {
   const look = (screen, parts) => html`<button class="or" onClick=${() => go(screen, parts)}>${say("look")}</button>`;
-  const [news, open] = [claims.find(isNews), claims.filter((it) => it.is_own && !it.outcome)];
+  const [news, open] = [claims.find(isNews), claims.filter((it) => it.is_own && !it.outcome && !it.isSecond)];
   const sum = (all) => money(all.reduce((sum, it) => sum + it.amount_minor, 0), currency);
   const lost = claims.filter((it) => isNews(it) && it.outcome !== "again");
   const text = () => (lost.length > 0 ? say(lost.length > 1 ? "claims-news" : "claim-news", { sum: sum(lost) }) : say("claim-news-again", { sum: sum([news]) }));
   if (news) return [html`<${Card} key="voucher" mark="!" text=${text()}>${look("Taken", { id: (lost[0] ?? news).id })}</${Card}>`];
   if (open.length > 0) return [html`<${Card} key="voucher" mark="◔" text=${say("claims-wait", { sum: sum(open), time: lastMoment(Math.min(...open.map((it) => it.until))) })}>${look("Vouchers")}</${Card}>`];
-  const carried = claims.findLast((it) => !it.is_own && !it.isLeft);
+  const carried = carries() && claims.findLast((it) => !it.is_own && !it.isLeft);
   return carried ? [html`<${Card} key="voucher" mark=${html`<${Icon} name="box" />`} text=${say(claims.some((it) => !it.outcome) ? "claims-carried" : "claims-answered")} />`] : [];
 }
 
