@@ -108,7 +108,7 @@ impl VoucherStore {
                 .flatten()
                 .flatten()
                 .filter_map(|it| fs::read_to_string(it.path()).ok());
-texts.filter_map(|text| read_stored(&network, &text)).collect()
+            texts.filter_map(|text| read_stored(&network, &text)).collect()
         });
         // By the bank's time: a box that was without power may not know its own.
         let is_old = |place: &ClaimKey, it: &VoucherRecord| {
@@ -116,47 +116,57 @@ texts.filter_map(|text| read_stored(&network, &text)).collect()
         };
         held.extract_if(.., |place, it| is_old(place, it))
             .for_each(|(place, _)| drop(fs::remove_file(path(&place))));
-let mut presented = BTreeSet::new();
-for (code, place, mut new) in
+        let mut presented = BTreeSet::new();
+        for (code, place, mut new) in
             visit.codes.iter().take(AT_ONCE).filter_map(|text| read(&network, text))
         {
-if new.outcome.is_none() { presented.insert(place.0); }
-let progress = |it: &VoucherRecord| (it.outcome.is_some(), it.outcome == Some(Outcome::Again));
-let old = held.get(&place);
-new.rank = old.map_or_else(|| held.keys().filter(|it| it.0 == place.0).count(), |it| it.rank);
-let has_room = held.len() < HELD_MAX.0 && new.rank < HELD_MAX.1;
-let is_news = old.map_or(has_room, |old| progress(&new) > progress(old));
+            if new.outcome.is_none() {
+                presented.insert(place.0);
+            }
+            let progress =
+                |it: &VoucherRecord| (it.outcome.is_some(), it.outcome == Some(Outcome::Again));
+            let old = held.get(&place);
+            new.rank =
+                old.map_or_else(|| held.keys().filter(|it| it.0 == place.0).count(), |it| it.rank);
+            let has_room = held.len() < HELD_MAX.0 && new.rank < HELD_MAX.1;
+            let is_news = old.map_or(has_room, |old| progress(&new) > progress(old));
             if !is_news || is_old(&place, &new) || code.verify(trust, place.1.bank).is_err() {
                 continue;
             }
             // Where it cannot be made, writing says why.
             drop(fs::create_dir_all(dir));
-let stored = format!("{} {}", new.rank, new.text);
-if let Err(error) = replace_private(&path(&place), stored.as_bytes()) {
+            let stored = format!("{} {}", new.rank, new.text);
+            if let Err(error) = replace_private(&path(&place), stored.as_bytes()) {
                 tracing::warn!(%error, "failed to persist a voucher: it is held in memory only");
             }
             held.insert(place, new);
         }
         let payee: Option<AuthorId> = visit.payee.as_ref().and_then(|it| it.parse().ok());
-let mut first_open = BTreeMap::new();
-for ((number, _), it) in held.iter().filter(|(_, it)| it.outcome.is_none()) {
-    let first = first_open.entry(*number).or_insert(it.rank);
-    *first = it.rank.min(*first);
-}
-let is_presented = |number: &Number| visit.ranked && presented.contains(number);
-let is_wanted = |(number, whose): &ClaimKey, it: &VoucherRecord| match it.outcome {
-    _ if is_presented(number) => true,
-    Some(_) => Some(*whose) == payee,
-    // An older courier would reorder rival claims, so it gets them one at a time.
-    None => visit.carries && (visit.ranked || first_open.get(number) == Some(&it.rank)),
-};
-let mut wanted: Vec<_> = held.iter().filter(|(place, it)| is_wanted(place, it)).collect();
-// A shop at its till comes first, then the claims that cannot wait for the next courier.
-wanted.sort_by_key(|((number, shop), it)| {
-    let is_expired = times.get(&shop.bank.0) >= Some(&it.until);
-    (!is_presented(number), is_expired, it.until, it.rank)
-});
-let relay = |it: &VoucherRecord| if visit.ranked { RelayedCode::Ranked { code: it.text.clone(), rank: it.rank } } else { RelayedCode::Plain(it.text.clone()) };
-wanted.into_iter().take(AT_ONCE).map(|(_, it)| relay(it)).collect()
-}
+        let mut first_open = BTreeMap::new();
+        for ((number, _), it) in held.iter().filter(|(_, it)| it.outcome.is_none()) {
+            let first = first_open.entry(*number).or_insert(it.rank);
+            *first = it.rank.min(*first);
+        }
+        let is_presented = |number: &Number| visit.ranked && presented.contains(number);
+        let is_wanted = |(number, whose): &ClaimKey, it: &VoucherRecord| match it.outcome {
+            _ if is_presented(number) => true,
+            Some(_) => Some(*whose) == payee,
+            // An older courier would reorder rival claims, so it gets them one at a time.
+            None => visit.carries && (visit.ranked || first_open.get(number) == Some(&it.rank)),
+        };
+        let mut wanted: Vec<_> = held.iter().filter(|(place, it)| is_wanted(place, it)).collect();
+        // A shop at its till comes first, then the claims that cannot wait for the next courier.
+        wanted.sort_by_key(|((number, shop), it)| {
+            let is_expired = times.get(&shop.bank.0) >= Some(&it.until);
+            (!is_presented(number), is_expired, it.until, it.rank)
+        });
+        let relay = |it: &VoucherRecord| {
+            if visit.ranked {
+                RelayedCode::Ranked { code: it.text.clone(), rank: it.rank }
+            } else {
+                RelayedCode::Plain(it.text.clone())
+            }
+        };
+        wanted.into_iter().take(AT_ONCE).map(|(_, it)| relay(it)).collect()
+    }
 }

@@ -158,9 +158,9 @@ pub(super) fn execute(client: &Client, command: VoucherCommand) -> Result<Report
         VoucherCommand::Stop { sheet, why } => {
             one(why.attach_to(client).post(&format!("/v1/vouchers/{sheet}/stop"), &json!({}))?)
         }
-VoucherCommand::Void { sheet, why } => {
-one(why.attach_to(client).post(&format!("/v1/vouchers/{sheet}/void"), &json!({}))?)
-}
+        VoucherCommand::Void { sheet, why } => {
+            one(why.attach_to(client).post(&format!("/v1/vouchers/{sheet}/void"), &json!({}))?)
+        }
         VoucherCommand::Take { account, code } => {
             let redemption: RedeemedVoucher = client.post(
                 "/v1/vouchers/take",
@@ -229,8 +229,9 @@ fn render(sheet: &Sheet, zone: &Zone) -> Result<String, Failure> {
             format!("expired {until}; the rest is refunded a week later")
         }
         State::Ended => format!("expired {until}; {back} refunded"),
-State::Stopped if sheet.returned_minor == 0 => format!(
-"stopped; shops that accept its vouchers offline are still paid\n  the rest is refunded a week after {until}\n  if it was stolen, use `voucher void`"),
+        State::Stopped if sheet.returned_minor == 0 => format!(
+            "stopped; shops that accept its vouchers offline are still paid\n  the rest is refunded a week after {until}\n  if it was stolen, use `voucher void`"
+        ),
         State::Stopped => format!("stopped; {back} refunded"),
     };
     let what =
@@ -246,7 +247,7 @@ State::Stopped if sheet.returned_minor == 0 => format!(
                 paragraph(&label, &redeemed.as_ref().map_or("not redeemed".to_owned(), by))
             }
         };
-let unpaid = if voucher.redeemed.is_some() { "duplicate" } else { "claimed" };
+        let unpaid = if voucher.redeemed.is_some() { "duplicate" } else { "claimed" };
         shown.extend(
             voucher
                 .again

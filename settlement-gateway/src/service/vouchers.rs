@@ -47,8 +47,15 @@ pub(super) fn commands() -> Vec<Command> {
         act(
             Support,
             "/v1/vouchers/{id}/stop",
-"Cancel a sheet, still paying shops that accept its vouchers offline", cancel::cancel_by_staff),
-act(Reviewer, "/v1/vouchers/{id}/void", "Void a sheet and return unredeemed funds at once", cancel::void_by_staff),
+            "Cancel a sheet, still paying shops that accept its vouchers offline",
+            cancel::cancel_by_staff,
+        ),
+        act(
+            Reviewer,
+            "/v1/vouchers/{id}/void",
+            "Void a sheet and return unredeemed funds at once",
+            cancel::void_by_staff,
+        ),
         // Printing and redeeming carry secret voucher codes, so they skip the change-request
         // workflow, which would copy the codes into the audit log.
         change(
@@ -187,7 +194,9 @@ fn render(
     hold: &Hold,
 ) -> Result<SheetResponse, StoreError> {
     let state = match hold.ending() {
-None | Some(Ending::Expired) if vouchers::is_cancelled(db, &sheet.reference)? => State::Stopped,
+        None | Some(Ending::Expired) if vouchers::is_cancelled(db, &sheet.reference)? => {
+            State::Stopped
+        }
         None if now < sheet.until => State::Open,
         None | Some(Ending::Expired) => State::Ended,
         Some(Ending::Captured) => State::Redeemed,

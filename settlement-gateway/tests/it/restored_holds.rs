@@ -34,12 +34,12 @@ fn a_voucher_is_printed_only_once_a_restore_would_keep_it() {
     assert_eq!((status, text(&refused["code"]), balance(&bank, &asha)), (503, "not-saved", 1_000));
     fs::rename(disk.with_extension("away"), &disk).unwrap();
     until(&bank, "/v1/status", |it| it["operations_unwritten"].is_null());
-let lost = bank.ok("/v1/vouchers", &json!({ "account": asha, "count": 1, "each_minor": 100 }));
-let lost = format!("/v1/vouchers/{}", lost["sheet"]);
-bank.ok(&format!("{lost}/stop"), &json!({}));
-let print = format!("/v1/vouchers/{}/print", bank.ok("/v1/vouchers", &issue)["sheet"]);
+    let lost = bank.ok("/v1/vouchers", &json!({ "account": asha, "count": 1, "each_minor": 100 }));
+    let lost = format!("/v1/vouchers/{}", lost["sheet"]);
+    bank.ok(&format!("{lost}/stop"), &json!({}));
+    let print = format!("/v1/vouchers/{}/print", bank.ok("/v1/vouchers", &issue)["sheet"]);
     let printed = bank.ok(&print, &json!({}));
-process.signal(rustix::process::Signal::KILL);
+    process.signal(rustix::process::Signal::KILL);
     process.ended();
 
     ["journal", "store"].iter().for_each(|gone| fs::remove_dir_all(dir.join(gone)).unwrap());
@@ -71,6 +71,6 @@ process.signal(rustix::process::Signal::KILL);
         );
     }
     assert_eq!([balance(&bank, &asha), balance(&bank, &shop)], [300, 1_600]);
-assert_eq!(bank.read(&lost)["state"], "stopped");
+    assert_eq!(bank.read(&lost)["state"], "stopped");
     audited(&bank);
 }

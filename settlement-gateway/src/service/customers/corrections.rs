@@ -50,7 +50,10 @@ async fn close(Call { app, at: account, .. }: Call) -> Result<Account, Problem> 
             tokens::owed(&app, customer).await?,
             "was paid with this account's tokens: wait up to 30 days for the shops to redeem them",
         ),
-        (in_sheets, "is reserved for this account's vouchers or tokens: void their sheets, or wait until a week after they expire"),
+        (
+            in_sheets,
+            "is reserved for this account's vouchers or tokens: void their sheets, or wait until a week after they expire",
+        ),
         (in_holds, "is held for this account's payments or bills and may return: wait for them"),
         (view.balance_minor, "is still in the account: pay it out first"),
         (

@@ -131,7 +131,9 @@ pub(crate) enum Fact {
     /// the database. Newer refunds carry the key in their own journal event.
     RefundKey(RefundKey),
     /// A voucher sheet pays only claims for vouchers that shops accepted offline.
-    SheetCancelled { reference: Id },
+    SheetCancelled {
+        reference: Id,
+    },
 }
 
 /// The assignment of an account to a customer login.

@@ -24,34 +24,53 @@ pub(super) async fn is_cancelled(app: &Service, sheet: &Sheet) -> Result<bool, P
 }
 
 /// Whether `account` belongs to the customer who funded the sheet.
-pub(super) async fn is_maker(app: &Service, sheet: &Sheet, account: CustomerId) -> Result<bool, Problem> {
+pub(super) async fn is_maker(
+    app: &Service,
+    sheet: &Sheet,
+    account: CustomerId,
+) -> Result<bool, Problem> {
     let maker = CustomerId(sheet.account);
-    Ok(account == maker || app.with_db(move |db| customer_details::accounts(db, &maker)).await?.contains(&account))
+    Ok(account == maker
+        || app.with_db(move |db| customer_details::accounts(db, &maker)).await?.contains(&account))
 }
 
 /// Cancels a sheet that is still valid. A token cover is voided, which revokes its tokens.
-pub(super) async fn cancel(app: &Service, sheet: Sheet, actor: Actor) -> Result<SheetResponse, Problem> {
+pub(super) async fn cancel(
+    app: &Service,
+    sheet: Sheet,
+    actor: Actor,
+) -> Result<SheetResponse, Problem> {
     if sheet.is_cover {
         return super::void(app, sheet, actor).await;
     }
     let is_funded = holds::find(app, sheet.escrow()).await?.is_some_and(|it| it.end.is_none());
-    if is_funded && holds::bank_time(app).await? < sheet.until && !is_cancelled(app, &sheet).await? {
+    if is_funded && holds::bank_time(app).await? < sheet.until && !is_cancelled(app, &sheet).await?
+    {
         recovery_records::require_format_3(app).await?;
         recovery_records::record(app, Fact::SheetCancelled { reference: sheet.reference }).await?;
     }
     sheet_response(app, sheet).await
 }
 
-pub(super) async fn cancel_by_staff(Call { app, at: sheet, number, .. }: Call) -> Result<SheetResponse, Problem> {
+pub(super) async fn cancel_by_staff(
+    Call { app, at: sheet, number, .. }: Call,
+) -> Result<SheetResponse, Problem> {
     cancel(&app, find_sheet(&app, &sheet).await?, Actor::Staff(number)).await
 }
 
-pub(super) async fn void_by_staff(Call { app, at: sheet, number, .. }: Call) -> Result<SheetResponse, Problem> {
+pub(super) async fn void_by_staff(
+    Call { app, at: sheet, number, .. }: Call,
+) -> Result<SheetResponse, Problem> {
     super::void(&app, find_sheet(&app, &sheet).await?, Actor::Staff(number)).await
 }
 
 /// Records a shop's claim that arrived after the sheet's funds had returned.
-pub(super) async fn record_unpaid(app: &Service, sheet: &Sheet, place: u16, by: RedemptionAttempt) -> Result<(), Problem> {
+pub(super) async fn record_unpaid(
+    app: &Service,
+    sheet: &Sheet,
+    place: u16,
+    by: RedemptionAttempt,
+) -> Result<(), Problem> {
     let (key, escrow) = (id(Number { sheet: sheet.sheet, place }), sheet.escrow().account().0);
     let add = move |log: &RedemptionLog| {
         let mut log = RedemptionLog { place, ..log.clone() };
@@ -62,12 +81,19 @@ pub(super) async fn record_unpaid(app: &Service, sheet: &Sheet, place: u16, by: 
 }
 
 /// Opens a review of a maker who has a voucher's money while another customer's shop is unpaid.
-pub(super) async fn flag_maker(app: &Service, sheet: &Sheet, place: u16, shop: CustomerId) -> Result<(), Problem> {
+pub(super) async fn flag_maker(
+    app: &Service,
+    sheet: &Sheet,
+    place: u16,
+    shop: CustomerId,
+) -> Result<(), Problem> {
     if is_maker(app, sheet, shop).await? {
         return Ok(());
     }
     let number = Number { sheet: sheet.sheet, place };
-    let note = format!("Got back the money of voucher {number}, which a shop accepted offline. The sheet names the unpaid shop");
+    let note = format!(
+        "Got back the money of voucher {number}, which a shop accepted offline. The sheet names the unpaid shop"
+    );
     // One review per sheet, however many of its vouchers are claimed.
     flag(app, sheet.escrow().filling(), CustomerId(sheet.account), note).await
 }

@@ -2,8 +2,8 @@
 //! (sheet) of one, and must pass all the checks of an ordinary payment.
 
 use super::{
-    cancel, codes, draft, find_sheet, load_issued, missing, redeem, sheet_response, sheet_responses,
-    sheets_of_owner,
+    cancel, codes, draft, find_sheet, load_issued, missing, redeem, sheet_response,
+    sheet_responses, sheets_of_owner,
 };
 use crate::dto::vouchers::{MakeVoucher, Sheet as SheetResponse, Sheets, State};
 use crate::service::command::{self, act, change, read};
@@ -86,7 +86,9 @@ async fn create_voucher(call: Call, body: MakeVoucher) -> Result<SheetResponse, 
     // The lock stops concurrent requests from exceeding the limit on open vouchers.
     let guard = app.cache.voucher_lock.lock().await;
     let [open, unexpired] = count_vouchers(&app, me.all_accounts(), made).await?;
-    if (open >= OPEN_MAX || unexpired >= UNEXPIRED_MAX) && holds::find(&app, EscrowId::new(&reference, 0)).await?.is_none() {
+    if (open >= OPEN_MAX || unexpired >= UNEXPIRED_MAX)
+        && holds::find(&app, EscrowId::new(&reference, 0)).await?.is_none()
+    {
         if unexpired >= UNEXPIRED_MAX {
             let detail = "you have cancelled too many vouchers: wait until one of them expires";
             return Err(Problem::conflict(detail).with_code("many-cancelled"));
@@ -118,9 +120,16 @@ async fn create_voucher(call: Call, body: MakeVoucher) -> Result<SheetResponse, 
 }
 
 /// Counts the open vouchers that these accounts made, then all funded and unexpired ones.
-async fn count_vouchers(app: &Service, accounts: Vec<CustomerId>, now: u64) -> Result<[usize; 2], Problem> {
+async fn count_vouchers(
+    app: &Service,
+    accounts: Vec<CustomerId>,
+    now: u64,
+) -> Result<[usize; 2], Problem> {
     let read = app.bank.ask(move |bank| {
-        let sheets = accounts.iter().flat_map(|it| bank.holds_of(*it)).filter_map(|it| Sheet::from_terms(&it.terms));
+        let sheets = accounts
+            .iter()
+            .flat_map(|it| bank.holds_of(*it))
+            .filter_map(|it| Sheet::from_terms(&it.terms));
         sheets.filter(|it| it.by.is_none() && !it.is_cover && it.until > now).collect::<Vec<_>>()
     });
     let unexpired = read.await?;
@@ -130,7 +139,8 @@ async fn count_vouchers(app: &Service, accounts: Vec<CustomerId>, now: u64) -> R
             open += usize::from(!vouchers::is_cancelled(db, &sheet.reference)?);
         }
         Ok([open, unexpired.len()])
-    }).await
+    })
+    .await
 }
 
 async fn with_code(

@@ -3,8 +3,8 @@
 //! A claim is a signed request to pay a voucher to a merchant who accepted it offline; any phone
 //! may relay it. A sheet is a batch of vouchers, and `place` is a voucher's position in it.
 
-use super::{by_number, cancel};
 use super::codes::{self, ShortCode};
+use super::{by_number, cancel};
 use crate::bank::handle::AskBankError;
 use crate::dto::vouchers::{ClaimResponses, RedeemVoucher, RedeemedVoucher, RedemptionAttempt};
 use crate::service::accounts::manage;
@@ -53,8 +53,15 @@ enum Channel {
 ///
 /// A maker who redeemed their own voucher would bypass that wait, so their claim only cancels it.
 /// A shop may still accept the staff-issued gift vouchers that it funded.
-async fn is_withheld(app: &Service, sheet: &Sheet, to: CustomerId, channel: Channel) -> Result<bool, Problem> {
-    if (sheet.by.is_none() || channel == Channel::Direct) && cancel::is_maker(app, sheet, to).await? {
+async fn is_withheld(
+    app: &Service,
+    sheet: &Sheet,
+    to: CustomerId,
+    channel: Channel,
+) -> Result<bool, Problem> {
+    if (sheet.by.is_none() || channel == Channel::Direct)
+        && cancel::is_maker(app, sheet, to).await?
+    {
         if channel == Channel::Direct {
             if holds::bank_time(app).await? >= sheet.until {
                 return Err(refusal(Outcome::Late));
@@ -78,7 +85,7 @@ async fn capture(
     place: u16,
     to: CustomerId,
     by: &RedemptionAttempt,
-channel: Channel,
+    channel: Channel,
 ) -> Result<Result<(CustomerId, bool), Outcome>, Problem> {
     let pot = sheet.escrow();
     let Some(hold) = holds::find(app, pot).await? else {
@@ -87,7 +94,9 @@ channel: Channel,
     let ended = |ending| if ending == Ending::Expired { Outcome::Late } else { Outcome::Stopped };
     let refusal = if let Some(ending) = hold.ending() {
         Ok(ended(ending))
-    } else if !hold.progress.redeemed.contains(&place) && is_withheld(app, sheet, to, channel).await? {
+    } else if !hold.progress.redeemed.contains(&place)
+        && is_withheld(app, sheet, to, channel).await?
+    {
         Ok(Outcome::Stopped)
     } else if find_open_account(app, to).await?.is_none_or(|it| it.currency != hold.terms.currency)
     {
@@ -129,13 +138,15 @@ async fn redeem(
     place: u16,
     to: CustomerId,
     (mark, by): (String, RedemptionAttempt),
-channel: Channel,
+    channel: Channel,
 ) -> Result<Outcome, Problem> {
     let (pot, number) = (sheet.escrow(), Number { sheet: sheet.sheet, place });
     let (paid, is_new) = match capture(app, sheet, place, to, &by, channel).await? {
         Ok(paid) => paid,
         Err(outcome) => {
-            if channel != Channel::Direct && holds::find(app, pot).await?.is_some_and(|it| it.end.is_some()) {
+            if channel != Channel::Direct
+                && holds::find(app, pot).await?.is_some_and(|it| it.end.is_some())
+            {
                 cancel::record_unpaid(app, sheet, place, by).await?;
                 if (channel, outcome) == (Channel::Offline, Outcome::Stopped) {
                     cancel::flag_maker(app, sheet, place, to).await?;
@@ -161,7 +172,7 @@ channel: Channel,
                     redemption_log.first = Some((mark.clone(), by.clone()))
                 }
                 None if paid == to => {}
-_ => redemption_log.add_unpaid(&by),
+                _ => redemption_log.add_unpaid(&by),
             }
             redemption_log
         })
@@ -251,7 +262,7 @@ pub(crate) async fn redeem_claims(
     account: CustomerId,
     texts: &str,
 ) -> Result<ClaimResponses, Problem> {
-let channel = if texts.starts_with(AT_TILL) { Channel::AtTill } else { Channel::Offline };
+    let channel = if texts.starts_with(AT_TILL) { Channel::AtTill } else { Channel::Offline };
     let (trust, bank, texts) = (trust(app).await?, app.number, texts.to_owned());
     let read = crate::service::blocking(move || {
         let codes = texts
@@ -287,12 +298,13 @@ let channel = if texts.starts_with(AT_TILL) { Channel::AtTill } else { Channel::
                     by: None,
                     signed,
                 };
-// A courier must not obtain a refusal in another shop's name.
-let channel = if payee == phone { channel } else { Channel::Offline };
-let outcome = match redeem(app, &sheet, number.place, to, (device, by), channel).await {
-                    Err(refused) if refused.has_code("voucher-frozen") => continue,
-                    outcome => outcome?,
-                };
+                // A courier must not obtain a refusal in another shop's name.
+                let channel = if payee == phone { channel } else { Channel::Offline };
+                let outcome =
+                    match redeem(app, &sheet, number.place, to, (device, by), channel).await {
+                        Err(refused) if refused.has_code("voucher-frozen") => continue,
+                        outcome => outcome?,
+                    };
                 // If the voucher was already redeemed, add a double-spend warning for the merchant
                 // who was paid. That merchant may be offline, and the uploading phone can relay it.
                 if let Some((Operation { kind: OperationKind::Transfer { to, .. }, .. }, _)) =
@@ -441,7 +453,9 @@ async fn redeem_directly(
         by,
         signed: None,
     };
-    match redeem(app, &sheet, place, to, (CustomerId(random()?).to_string(), by), Channel::Direct).await? {
+    match redeem(app, &sheet, place, to, (CustomerId(random()?).to_string(), by), Channel::Direct)
+        .await?
+    {
         Outcome::Paid | Outcome::Again => {
             let number = Number { sheet: sheet.sheet, place }.to_string();
             Ok(RedeemedVoucher {

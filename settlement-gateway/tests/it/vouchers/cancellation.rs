@@ -8,19 +8,27 @@ use serde_json::json;
 #[tokio::test(flavor = "multi_thread")]
 async fn the_shop_is_paid_whatever_the_maker_tries() {
     at_a_bank(|bank, people| {
-        let [(asha, hers), (second_phone, second), (shop, its)] = [("Asha", 10), ("Asha", 11), ("Ravi", 12)].map(|(name, seed)| open(bank, name, seed, 10_001, 1));
+        let [(asha, hers), (second_phone, second), (shop, its)] =
+            [("Asha", 10), ("Asha", 11), ("Ravi", 12)]
+                .map(|(name, seed)| open(bank, name, seed, 10_001, 1));
         bank.ok(&format!("/v1/accounts/{hers}/merge"), &json!({ "other": second }));
         let wallet = logged_in(&people, &asha);
-        for route in ["cancel", "staff", "redeem", "other-account", "phone", "other-phone", "close"] {
+        for route in ["cancel", "staff", "redeem", "other-account", "phone", "other-phone", "close"]
+        {
             let made = wallet.move_by(route, "/v1/vouchers", &json!({ "amount_minor": 500 })).1;
-            let (voucher, stop) = (&made["vouchers"][0], format!("/v1/vouchers/{}/stop", made["sheet"]));
+            let (voucher, stop) =
+                (&made["vouchers"][0], format!("/v1/vouchers/{}/stop", made["sheet"]));
             let submit = |phone| hand_in(bank, &people, phone, &[claim(bank, voucher, phone)]);
             let into = |account| json!({ "code": voucher["short_code"], "account": account });
             let (got, expected) = match route {
                 "cancel" => (wallet.ok(&stop, &json!({}))["state"].take(), "stopped"),
                 "staff" => (bank.ok(&stop, &json!({}))["state"].take(), "stopped"),
-                "redeem" => (wallet.post("/v1/vouchers/take", &into(&hers)).1["code"].take(), "voucher-own"),
-                "other-account" => (bank.post("/v1/vouchers/take", &into(&second)).1["code"].take(), "voucher-own"),
+                "redeem" => {
+                    (wallet.post("/v1/vouchers/take", &into(&hers)).1["code"].take(), "voucher-own")
+                }
+                "other-account" => {
+                    (bank.post("/v1/vouchers/take", &into(&second)).1["code"].take(), "voucher-own")
+                }
                 "phone" => (json!(submit(&asha)[0]), "stopped"),
                 "other-phone" => (json!(submit(&second_phone)[0]), "stopped"),
                 _ => (bank.post(&format!("/v1/accounts/{hers}/close"), &json!({})).1, "vouchers"),
@@ -37,7 +45,8 @@ async fn the_shop_is_paid_whatever_the_maker_tries() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cancelled_sheet_pays_only_offline_claims_and_then_returns() {
     at_a_bank(|bank, people| {
-        let [(asha, hers), (shop, its)] = [("Asha", 10), ("Ravi", 11)].map(|(name, seed)| open(bank, name, seed, 30_001, 1));
+        let [(asha, hers), (shop, its)] =
+            [("Asha", 10), ("Ravi", 11)].map(|(name, seed)| open(bank, name, seed, 30_001, 1));
         let (path, vouchers) = sheet(bank, &hers, 3);
         for _ in 0..2 {
             assert_eq!(bank.ok(&format!("{path}/stop"), &json!({}))["returned_minor"], 0);
@@ -48,7 +57,8 @@ async fn a_cancelled_sheet_pays_only_offline_claims_and_then_returns() {
         assert_eq!(hand_in(bank, &people, &shop, &at_till), ["stopped"]);
         assert_eq!(hand_in(bank, &people, &asha, &at_till), ["paid"], "a courier is at no till");
 
-        let submit = |at: usize| hand_in(bank, &people, &shop, &[claim(bank, &vouchers[at], &shop)]);
+        let submit =
+            |at: usize| hand_in(bank, &people, &shop, &[claim(bank, &vouchers[at], &shop)]);
         advance(bank, 36 * DAY);
         assert_eq!(submit(1), ["paid"]);
         advance(bank, 3 * DAY);
@@ -66,7 +76,8 @@ async fn staff_see_the_unpaid_shop_and_the_maker_who_has_its_money() {
         for (seed, outcome) in [(11, "stopped"), (12, "taken")] {
             let (maker, account) = open(bank, "Asha", seed, 10_001, 1);
             let (path, vouchers) = sheet(bank, &account, 1);
-            let submit = |phone| hand_in(bank, &people, phone, &[claim(bank, &vouchers[0], phone)])[0];
+            let submit =
+                |phone| hand_in(bank, &people, phone, &[claim(bank, &vouchers[0], phone)])[0];
             if outcome == "stopped" {
                 bank.ok(&format!("/v1/vouchers/{}/void", bank.read(&path)["sheet"]), &json!({}));
             } else {

@@ -63,7 +63,8 @@ impl Sheet {
             each,
             until,
             is_own: false,
-            is_stopped: false, is_cancelled: false,
+            is_stopped: false,
+            is_cancelled: false,
             is_recovered: false,
             printed: Vec::new(),
             paid_to,
@@ -237,7 +238,7 @@ fn redeem(
         None if is_stopped && is_late => &["stopped", "late"],
         None if is_stopped => &["stopped"],
         None if model.now >= until + GRACE => &["late"],
-None if is_cancelled && !is_claim => &["stopped"],
+        None if is_cancelled && !is_claim => &["stopped"],
         None if is_late && !is_claim && !(model.is_bank_time_behind && word == "paid") => &["late"],
         None => {
             ensure!(["paid", "again"].contains(&word), "a good voucher does not pay: {word}");
@@ -253,8 +254,8 @@ None if is_cancelled && !is_claim => &["stopped"],
 fn stop(model: &Model, draw: &mut Draw) -> Option<Action> {
     let at = draw.pick(&model.sheets, |it| it.is_open(model))?;
     let sheet = &model.sheets[at];
-let is_void = !sheet.is_own;
-let path = format!("/v1/vouchers/{}/{}", sheet.number, if is_void { "void" } else { "stop" });
+    let is_void = !sheet.is_own;
+    let path = format!("/v1/vouchers/{}/{}", sheet.number, if is_void { "void" } else { "stop" });
     let request = if sheet.is_own {
         Request::by(sheet.from, path, json!({}))
     } else {
@@ -265,7 +266,7 @@ let path = format!("/v1/vouchers/{}/{}", sheet.number, if is_void { "void" } els
             return Ok("redeemed");
         }
         model.sheets[at].is_stopped = is_void;
-model.sheets[at].is_cancelled |= response.body["state"] == "stopped";
+        model.sheets[at].is_cancelled |= response.body["state"] == "stopped";
         response.expect(200).map(|()| "done")
     }))
 }

@@ -67,7 +67,7 @@ impl Fact {
                 let by = CountAdjustment { at, deed: request.to_string(), change_minor };
                 tills::explain_stmts(db, &till.to_string(), by)?
             }
-Self::SheetCancelled { reference } => vec![cancel_stmt(&reference)?],
+            Self::SheetCancelled { reference } => vec![cancel_stmt(&reference)?],
             Self::TillCash { till, reference } => tills::assign_cash_stmts(&till, &reference)?,
             Self::RefundKey(key) => key.store_stmts(),
             Self::TokensIssued { ref tokens } => tokens

@@ -10,7 +10,11 @@ use hundi_testnet::harness::village::VillageBox;
 use serde_json::{Value, json};
 
 #[derive(Clone, Copy, PartialEq)]
-enum Kind { Printed, Paper, Bound }
+enum Kind {
+    Printed,
+    Paper,
+    Bound,
+}
 
 /// Three vouchers of ₹100 pay a sale of ₹250: the kind, the button that scans it, and the result.
 const SALE: [(Kind, &str, &str); 3] = [
@@ -27,13 +31,17 @@ const CONNECTIONS: [(&str, &str, &str); 3] = [
 
 /// Calls a function of one of the wallet's modules.
 fn call(phone: &Window<'_>, module: &str, function: &str, arguments: &Value) -> Value {
-    let script = format!("return import('/page/{module}.js').then((it) => it.{function}(...{arguments}))");
+    let script =
+        format!("return import('/page/{module}.js').then((it) => it.{function}(...{arguments}))");
     phone.run(&script).unwrap()
 }
 
 fn issue(bank: &Counter, kind: Kind, [maker, shop]: [&Window<'_>; 2], key: &str) -> String {
     let device = |phone, arguments: Value| call(phone, "device", "ask", &arguments);
-    let author = |phone| device(phone, json!(["/v1/status"]))["author"].take();
+    let author = |phone| {
+        let uri = device(phone, json!(["/v1/requests", { "memo": "" }]))["uri"].take();
+        device(phone, json!(["/v1/requests/read", { "uri": uri }]))["payee"].take()
+    };
     let post = |path: &str, body: Value| -> Value { bank.client().post(path, &body).unwrap() };
     let mut sheet = if kind == Kind::Printed {
         let account = device(maker, json!(["/v1/account", {}]))["account"].take();
