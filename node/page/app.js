@@ -31,6 +31,7 @@ import { ShortCode, Taken } from "/page/taken.js";
 import { Village, callBoxes, learn } from "/page/village.js";
 import { NewVoucher, Voucher, Vouchers } from "/page/vouchers.js";
 import { withVouchers } from "/page/voucher-sale.js";
+import { Waiting } from "/page/waiting.js";
 import { language, say, speak } from "/page/words.js";
 
 /** How often the device is asked what is new, milliseconds. */
@@ -42,7 +43,7 @@ const SAME_PURCHASE_S = 600;
 /** So long a line may take to come, or to come back, before anybody reads that there is none; milliseconds. */
 const AWAY_AFTER = 3000;
 
-const SCREENS = { Account, Again, Ask, Asked, Collect, Confirm, Detail, Digits, Evening, History, Home, Laptop, Limit, Lock, NewVoucher, Notify, Online, Pay, People, Person, Poster, Refund, ShortCode, Taken, Village, Voucher, Vouchers, ...LAZY_SCREENS, ...platform.screens };
+const SCREENS = { Account, Again, Ask, Asked, Collect, Confirm, Detail, Digits, Evening, History, Home, Laptop, Limit, Lock, NewVoucher, Notify, Online, Pay, People, Person, Poster, Refund, ShortCode, Taken, Village, Voucher, Vouchers, Waiting, ...LAZY_SCREENS, ...platform.screens };
 
 /** Screens at which somebody waits for a payment. */
 const AWAITING = ["Ask", "Collect", "Poster", "Online"];

@@ -3,11 +3,13 @@
 import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { markTold } from "/page/arrived.js";
 import { isVoucher } from "/page/claims.js";
-import { Code, Copy, Scanner, isPayment } from "/page/codes.js";
+import { Code, Copy, Problem, Scanner, isPayment } from "/page/codes.js";
 import { ask, shows } from "/page/device.js";
 import { TAGS, fill } from "/page/languages.js";
 import { Back, Bar, Dock, Icon, Sum } from "/page/parts.js";
 import { bankNow, called, sureness } from "/page/payment.js";
+import { useShare } from "/page/picture.js";
+import encodeQR from "/page/vendor/qr.js";
 import { platform } from "/page/platform.js";
 import { begin, cancelled, end, noteCancelled, openSale, pays, takeBack } from "/page/sale.js";
 import { isShort, takeScanned } from "/page/taken.js";
@@ -67,16 +69,21 @@ export function Ask({ own: phone, request, memo, whole, claims, payments, isAway
 export function Poster({ own: phone, request, memo, go }) {
   const own = useOwn(request);
   const [spoken, setSpoken] = useState([]);
+  const [share, problem] = useShare();
   useEffect(() => { Promise.all(TAGS.map(async (tag) => [tag, await (await fetch(`/page/words/${tag}.json`)).json()])).then(setSpoken, () => {}); }, []);
   const inAll = (name, parts) => spoken.map(([tag, words]) => html`<p lang=${tag}>${fill(words[name], parts)}</p>`);
   const title = own.name || memo || (own.payee && called(own));
   if (!title || spoken.length === 0) return html`<section class="screen" aria-busy="true"></section>`;
+  const send = () => share.card("hundi-code", {
+    title: phone?.bank ?? "hundi", sum: title, code: encodeQR(request.uri, "raw", { ecc: "low", border: 1 }),
+    rows: [[say("poster-until", { day: date(request.expires) }), say("poster-how")]],
+  });
   return html`<section class="screen poster">
     <div class="middle"><div class="bill"><div class="cover"><h1 class="name">${title}</h1><p>${own.name ? memo : memo && called(own)}</p></div>
         <${Code} text=${request.uri} kind="request" /><div class="lead">${inAll("poster-how")}</div>
         <div class="small">${inAll("poster-away")}${phone?.bank && html`<p><b>${phone.bank}</b></p>`}<p>${say("poster-until", { day: date(request.expires) })}</p></div></div>
-      <button class="text" onClick=${() => go("Collect")}>${say("scan-payer")}</button></div>
-    <${Dock}><${Back} go=${go} /><button class="do" onClick=${() => (platform.print ?? print)()}>${say("print")}</button></${Dock}></section>`;
+      <button class="text" onClick=${() => go("Collect")}>${say("scan-payer")}</button><${Problem} text=${problem} /></div>
+    <${Dock}><${Back} go=${go} /><button class="or" onClick=${send}>${say("poster-share")}</button><button class="do" onClick=${() => (platform.print ?? print)()}>${say("print")}</button></${Dock}></section>`;
 }
 
 /** The last code that was read, and the payment that it was about. */

@@ -17,7 +17,7 @@ import { language, money, readSum, say, switchLanguage, typing, weekday } from "
 
 const FIRST = "first-screen";
 /** So many payments tell what somebody mostly does, and so many are on a customer's first screen. */
-const [TELLING, SHOWN] = [9, 4];
+const [TELLING, SHOWN] = [9, 8];
 
 /** What its owner has chosen, if anything: the first screen `types` or `scans`. On a table the frame's name says it. */
 const chosen = () => localStorage.getItem(FIRST) ?? (table && window.name);
@@ -42,7 +42,7 @@ function Purse({ own, balance, account, isAway, isNear, go }) {
   if (own?.digits) return open(line(say("your-bank")), html`<${Sum} text=${own.digits} />`);
   if (own?.frozen || balance.barred) return open(html`<b class="name">${say("stopped")}</b>`, line(say("stopped-yours")));
   const day = expiry && weekday(expiry);
-  if (!account) return open(line(say(!isAway ? "can-pay" : isNear ? "near-can-pay" : "away-can-pay")), html`<${Sum} minor=${now} currency=${currency} />`, line(say(day ? "until" : "no-limit", { day })));
+  if (!account) return open(line(say(!isAway ? "can-pay" : isNear ? "near-can-pay" : "away-can-pay")), html`<${Sum} minor=${now} currency=${currency} />`, line(say(day ? (now < balance.left_minor ? "until-at-once" : "until") : "no-limit", { day, left: money(balance.left_minor, currency) })));
   const all = spendable(account, balance);
   return open(line(say("you-have")), html`<${Sum} minor=${all} currency=${currency} />`, line(day ? say("of-it", { sum: money(now, currency), day }) : all > 0 && say("none-offline")));
 }
@@ -107,17 +107,20 @@ export function Home(all) {
         ${isAway && html`<p class="away"><${Icon} name=${isNear ? "box" : "off"} />${say(`${isNear ? "near" : "away"}${balance.can_pay_in_parts_minor > 0 ? "" : "-empty"}`)}</p>`}
         ${list.length === 0 && !isAway && html`<${Ways} isEmpty=${(account ? spendable(account, balance) : balance.left_minor) === 0} />`}
         <div><div class="head"><h2>${list.length > 0 && say("last")}<span class="unseen">${list.length === 0 && say("last")}</span></h2>${history}</div>
-          ${list.slice(0, SHOWN - Math.min(waits.length, 2)).map((it) => html`<${Row} payment=${it} go=${go} isDated />`)}</div></div>
+          ${list.slice(0, SHOWN).map((it) => html`<${Row} payment=${it} go=${go} isDated />`)}</div></div>
       <${Dock}>${getPaid("or", () => go("Home", { keypad: true }))}${pay("do")}</${Dock}></section>`;
   }
   const next = () => {
     seen();
     go("Home");
   };
+  // There is room for one card above the keypad.
+  const more = waits.length > 1 && html`<button class="text" onClick=${() => go("Waiting")}><b>${say("more-waiting", { count: waits.length - 1 })}</b></button>`;
+  const latest = list[0] && waits.length === 0 ? html`<${Row} payment=${list[0]} go=${go} isDated />` : more || groups || html`<span />`;
   // Whatever comes and goes above, no key moves under a finger.
   return html`<section class="screen till">${!isTold && html`<${Toast} arrived=${arrived} />`}
     <div class="above">${told || html`${cover}${status}
-      <div class="body">${waits}<div class="head">${list[0] && waits.length === 0 ? html`<${Row} payment=${list[0]} go=${go} isDated />` : groups || html`<span />`}${history}</div></div>
+      <div class="body">${waits[0]}<div class="head">${latest}${history}</div></div>
       <div class="middle ${text || memo || problem ? "" : "unused"}"><${Sum} as="h1" text=${typing(text, currency)} aria-live="polite" />
         <input class="plain" aria-label=${say("what-for")} placeholder=${say("what-for")} maxlength="60" value=${memo} onInput=${(it) => setMemo(it.target.value)} />
         <${Problem} text=${problem} /></div>`}</div>

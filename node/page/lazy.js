@@ -12,6 +12,10 @@ const UPDATE_TIMEOUT_MS = 30_000;
 /** @type {Map<string, any>} Loaded modules by folder. */
 const modules = new Map();
 
+/** Whether a newer version has taken over the cache. Its features may not fit the code that is running. */
+let isOutdated = false;
+if (navigator.serviceWorker?.controller) navigator.serviceWorker.addEventListener("controllerchange", () => { isOutdated = true; });
+
 /** @param {string} href */
 const loadStyles = (href) => new Promise((onload, onerror) => {
   document.head.append(Object.assign(document.createElement("link"), { rel: "stylesheet", href, onload, onerror }));
@@ -24,6 +28,7 @@ const loadStyles = (href) => new Promise((onload, onerror) => {
  */
 export async function loadFeature(feature) {
   if (!modules.has(feature)) {
+    if (isOutdated) throw new Error(say("feature-missing"));
     const folder = feature.startsWith("/") ? feature : `/page/features/${feature}`;
     const [module] = await Promise.all([import(`${folder}/app.js`), learnWords(`${folder}/words`)]);
     await Promise.all([module.hasStyles && loadStyles(`${folder}/style.css`), module.ready?.()]);
@@ -84,15 +89,16 @@ export const lazyPart = (feature, name) => (/** @type {any} */ props) => {
 export const lazyScreen = (feature, name) => (/** @type {any} */ props) => {
   const { module, hasFailed } = useFeature(feature);
   const [isRetrying, setRetrying] = useState(false);
-  if (module) return html`<${module[name]} ...${props} />`;
-  if (!hasFailed || isRetrying) {
-    return html`<section class="screen" aria-busy="true"><p class="opening" role="status">${say("feature-loading")}</p></section>`;
-  }
   const retry = () => {
     setRetrying(true);
     sessionStorage.setItem(RESUME, JSON.stringify(props.route));
     updateAndReload();
   };
+  useEffect(() => { if (!module && isOutdated) retry(); }, []);
+  if (module) return html`<${module[name]} ...${props} />`;
+  if (!hasFailed || isRetrying) {
+    return html`<section class="screen" aria-busy="true"><p class="opening" role="status">${say("feature-loading")}</p></section>`;
+  }
   return html`<section class="screen"><${Bar} title=${say("feature-missing")} />
     <div class="middle"><p role="status">${say("feature-missing-why")}</p></div>
     <${Dock}><${Back} go=${props.go} /><button class="do" onClick=${retry}>${say("groups-again")}</button></${Dock}></section>`;

@@ -11,7 +11,7 @@ import { platform } from "/page/platform.js";
 import { spendable } from "/page/purse.js";
 import { Shortcuts } from "/page/shortcuts.js";
 import { whyLimit } from "/page/why.js";
-import { day, money, readSum, say, sign } from "/page/words.js";
+import { day, duration, money, readSum, say, sign } from "/page/words.js";
 
 /** What can be promised, until when, and how to have more. */
 export function Limit({ own, balance, account, payments, go, look }) {
@@ -40,9 +40,10 @@ export function Limit({ own, balance, account, payments, go, look }) {
     <div class="body grows">${own && html`<${Shortcuts} go=${go} />`}
       <div class="steps"><h2>${say("your-limit")}</h2><${Sum} minor=${left} currency=${currency} kind="less" />
         <p>${stopped ? say("stopped-why") : expiry ? say(once < left ? "limit-once" : "limit-until", { day: day(expiry), once: money(once, currency) }) : say(none)}</p>
+        ${!stopped && expiry && once < left && html`<p class="small">${say("limit-penalty")}</p>`}
         ${told?.why && !stopped && html`<p class="small">${whyLimit(told.why, told.is_less, left > told.why.limit_minor)} ${left > told.why.limit_minor && say("why-stays")}</p>`}
         <p class="soft small">${say(stopped ? "stopped-again" : "limit-renews")}</p>
-        ${own?.clock_ahead_s ? html`<p class="soft small">${say(own.clock_ahead_s > 0 ? "clock-ahead" : "clock-behind", { minutes: Math.round(Math.abs(own.clock_ahead_s) / 60) })}</p>` : null}
+        ${own?.clock_ahead_s ? html`<p class="soft small">${say(own.clock_ahead_s > 0 ? "clock-ahead" : "clock-behind", { duration: duration(Math.abs(own.clock_ahead_s)) })}</p>` : null}
         ${asked && html`<p><b>${say("asked", { sum: money(asked, currency) })}</b></p>`}
         ${!stopped && html`<div class="field"><label class="small">${say("other-limit", { currency: sign(currency) })}<input inputmode="decimal" value=${sum} onInput=${(it) => setSum(it.target.value)} /></label>
           <button class="or" onClick=${wish}>${say("ask-bank")}</button></div>`}

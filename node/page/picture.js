@@ -21,20 +21,27 @@ function wrapped(pen, text) {
 }
 
 /** A red cover with a title and a sum, and below it what is said of that: each a label and a text. */
-function draw({ title, sum, rows }) {
+function draw({ title, sum, rows, code }) {
   const canvas = document.createElement("canvas");
   const pen = canvas.getContext("2d");
   pen.font = font(32);
   const lines = rows.filter(([, text]) => text).flatMap(([label, text]) => [[label, SOFT, 24, 60], ...wrapped(pen, text).map((line) => [line, INK, 32, 44])]);
-  Object.assign(canvas, { width: WIDTH, height: lines.reduce((all, line) => all + line[3], COVER + SIDE) });
+  const top = COVER + (code ? WIDTH - SIDE : 0);
+  Object.assign(canvas, { width: WIDTH, height: lines.reduce((all, line) => all + line[3], top + SIDE) });
   const write = (text, y, fillStyle, ...how) => Object.assign(pen, { fillStyle, font: font(...how) }).fillText(text, SIDE, y, WIDTH - 2 * SIDE);
   const paint = (fillStyle, ...place) => Object.assign(pen, { fillStyle }).fillRect(...place);
   paint(PAPER, 0, 0, WIDTH, canvas.height);
   paint(CLOTH, 0, 0, WIDTH, COVER);
   for (let x = 6; x < WIDTH; x += 32) paint(THREAD, x, COVER - 24, 20, 4);
   write(title, 90, PAPER, 34, 700);
-  write(sum, 220, PAPER, 104, 700);
-  let y = COVER;
+  write(sum, 220, PAPER, code ? 56 : 104, 700);
+  if (code) {
+    // Whole pixels per module keep the edges sharp.
+    const scale = Math.floor((WIDTH - 2 * SIDE) / code.length);
+    const margin = Math.floor((WIDTH - scale * code.length) / 2);
+    code.forEach((row, y) => row.forEach((isDark, x) => isDark && paint(INK, margin + x * scale, COVER + margin + y * scale, scale, scale)));
+  }
+  let y = top;
   for (const [text, colour, size, height] of lines) write(text, (y += height), colour, size);
   return new Promise((done) => canvas.toBlob(done));
 }

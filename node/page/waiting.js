@@ -4,12 +4,12 @@ import { html, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
 import { billOf } from "/page/groups.js";
 import { atCounter, unanswered } from "/page/online.js";
-import { Icon, Seal } from "/page/parts.js";
+import { Back, Bar, Dock, Icon, Seal } from "/page/parts.js";
 import { called, isUrgent, sureness, waitsForPayee } from "/page/payment.js";
 import { cancelled, noteCancelled } from "/page/sale.js";
 import { isNews, lastMoment } from "/page/taken.js";
 import { carries, choose, counted, unasked } from "/page/village.js";
-import { date, has, money, say } from "/page/words.js";
+import { clock, date, has, money, say, weekday } from "/page/words.js";
 
 const Card = ({ name, mark, text, children }) =>
   html`<div class="card"><${Seal} name=${name} children=${mark} /><p>${text}</p>${children && html`<div class="answers">${children}</div>`}</div>`;
@@ -49,6 +49,24 @@ function ofVouchers(claims, currency, go) {
   return carried ? [html`<${Card} key="voucher" mark=${html`<${Icon} name="box" />`} text=${say(claims.some((it) => !it.outcome) ? "claims-carried" : "claims-answered")} />`] : [];
 }
 
+/** A connected phone's limit is renewed well before its last day. */
+const LIMIT_WARNING_S = 24 * 3600;
+
+/** Warns that the offline limit is about to expire. */
+function ofLimit({ expiry, left_minor: left }, own) {
+  const bankNow = Date.now() / 1000 - (own?.clock_ahead_s ?? 0);
+  if (!own || !expiry || left === 0 || expiry - bankNow > LIMIT_WARNING_S) return [];
+  return [html`<${Card} key="limit" mark="!" text=${say("limit-expires", { day: weekday(expiry), time: clock(expiry) })} />`];
+}
+
+/** Every card, for a first screen that has room for only one. */
+export function Waiting(all) {
+  const waiting = cards(all);
+  return html`<section class="screen"><${Bar} title=${say("waiting")} />
+    <div class="body grows">${waiting.length > 0 ? waiting : html`<p class="soft">${say("waiting-none")}</p>`}</div>
+    <${Dock}><${Back} go=${all.go} /></${Dock}></section>`;
+}
+
 /** All of them, the most pressing first. */
 export function cards({ own, account, balance, payments, claims, credits, requests, answered, go }) {
   const about = (payment) => ({ sum: money(payment.amount_minor, payment.currency), name: called(payment), day: payment.claim_until && date(payment.claim_until) });
@@ -71,6 +89,7 @@ export function cards({ own, account, balance, payments, claims, credits, reques
     ...requests.filter((it) => !silent.some(({ key }) => key === it.id)).map((request) => html`<${Asks} key=${request.id} request=${request} answered=${answered} go=${go} />`),
     ...Object.entries(account?.off ?? {}).filter(([way]) => has(`off-${way}`)).map(([way, notice]) => html`<${Card} key=${way} mark="!" text="${say(`off-${way}`)} ${notice}" />`),
     ...ofVouchers(claims, balance.currency, go),
+    ...ofLimit(balance, own),
     ...(own ? ofVillage(own, go) : []),
   ];
 }

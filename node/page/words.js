@@ -50,6 +50,14 @@ function format(Kind, how, place = locale()) {
   return formats.get(name) ?? formats.set(name, new Kind(place, how)).get(name);
 }
 
+const TIME_UNITS = [["year", 365 * 86_400], ["day", 86_400], ["hour", 3600], ["minute", 60], ["second", 1]];
+
+/** Formats a duration in its largest unit, such as "5.5 hours". */
+export function duration(seconds) {
+  const [unit, size] = TIME_UNITS.find(([, size]) => seconds >= size * 0.99) ?? TIME_UNITS.at(-1);
+  return format(Intl.NumberFormat, { style: "unit", unit, unitDisplay: "long", maximumFractionDigits: size > 60 ? 1 : 0 }).format(seconds / size);
+}
+
 /** The currencies that have not two decimals in the books, which go by ISO 4217. Browsers have other numbers for some. */
 const DECIMALS = [
   [0, "BIF CLP DJF GNF ISK JPY KMF KRW PYG RWF UGX UYI VND VUV XAF XAG XAU XBA XBB XBC XBD XDR XOF XPD XPF XPT XSU XTS XUA XXX"],

@@ -37,6 +37,7 @@ export const looks = () => {};
 
 /** A thread says something as soon as it runs, milliseconds. */
 const ALIVE_WITHIN = 10_000;
+const REGISTER_AGAIN = 15_000;
 
 let worker = null;
 let keeping = null;
@@ -108,7 +109,12 @@ let stale = false;
 /** Keeps the page for times without a network. A newer one begins at a start, before anybody has touched anything. */
 async function keep() {
   const keeper = navigator.serviceWorker;
-  const kept = await keeper?.register(trusted.createScriptURL("/sw.js")).catch(() => null);
+  if (!keeper) return;
+  const register = () => keeper.register(trusted.createScriptURL("/sw.js")).catch(() => null);
+  // A first installation fails on a broken connection or during a rolling upgrade, and browsers do not retry it.
+  const retry = setInterval(register, REGISTER_AGAIN);
+  keeper.ready.then(() => clearInterval(retry));
+  const kept = await register();
   if (!kept) return;
   const hadOne = keeper.controller !== null;
   keeper.addEventListener("controllerchange", () => {

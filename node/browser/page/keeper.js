@@ -1,32 +1,35 @@
-// Keeps the page whole for times without a network: all files of one version, or those of the one before. The files of groups come
-// `later`, all together, when somebody first opens one.
+// The service worker. It caches the files of exactly one version of the wallet for offline use. Groups, which are large, come `later`,
+// when somebody first opens one.
 
 const { version, files, later } = "THE SET";
 const KEPT = `hundi-${version}`;
 
-const fresh = (file) => new Request(file, { cache: "reload" });
 let coming = null;
 
-/** Only those of this version: the others would not fit the wallet. */
-function keepLater() {
-  const keep = async () => {
-    const kept = await caches.open(KEPT);
-    for (const file of later) {
-      if (await kept.match(file)) continue;
-      const answer = await fetch(fresh(file));
-      if (answer.headers.get("hundi-page") !== version) {
-        await answer.body.cancel();
-        throw new Error("the bank has another version of the page");
-      }
-      await kept.put(file, answer);
-    }
-  };
-  return (coming ??= keep().finally(() => { coming = null; }));
+/** Caches a file. During a rolling upgrade, another gateway may answer with another version: that fails, and is retried later. */
+async function keepFile(file) {
+  const kept = await caches.open(KEPT);
+  if (await kept.match(file)) return;
+  // Revalidation reuses what the page has just downloaded.
+  const answer = await fetch(file, { cache: "no-cache" });
+  if (answer.headers.get("hundi-page") !== version) {
+    await answer.body.cancel();
+    throw new Error("the bank has another version of the page");
+  }
+  await kept.put(file, answer);
 }
+
+/** Caches as many of the files as it can, so that a retry has less to fetch. */
+async function keepAll(all) {
+  const failed = (await Promise.allSettled(all.map(keepFile))).find((it) => it.status === "rejected");
+  if (failed) throw failed.reason;
+}
+
+const keepLater = () => (coming ??= keepAll(later).finally(() => { coming = null; }));
 
 self.addEventListener("install", (event) => {
   const install = async () => {
-    await (await caches.open(KEPT)).addAll(files.map(fresh));
+    await keepAll(files);
     // Whoever has had groups has them in the next version, also without a network.
     if (await caches.match("/page/groups/app.js")) await keepLater();
   };
