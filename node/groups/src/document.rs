@@ -95,6 +95,11 @@ impl Document {
         self.texts.get(name).and_then(BTreeSet::last).map_or("", |it| &it.text)
     }
 
+    /// The concurrent values of a key; the last one wins.
+    pub(crate) fn versions<'a>(&'a self, name: &str) -> impl Iterator<Item = &'a VersionedText> + use<'a> {
+        self.texts.get(name).into_iter().flatten()
+    }
+
     /// All that stands under names which begin so, by the rest of the name.
     pub(crate) fn under<'a>(
         &'a self,

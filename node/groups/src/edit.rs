@@ -1,6 +1,8 @@
 //! Group and bill edits, and the document keys that each one writes.
 
 use crate::group::{Group, Person, Refusal};
+use crate::history::Kind;
+use crate::legacy::EXACT;
 use crate::people::{self, DOOR, LEFT, hex};
 use crate::split::Split;
 use hundi_ledger::money::Amount;
@@ -20,9 +22,9 @@ pub enum Edit {
     Name(String),
     /// Makes an invitation, after somebody has left.
     Invite,
-    /// Takes a member out, and erases its name. Whoever leaves names itself.
+    /// Removes a member, possibly this one. Their shares and debts remain.
     Remove(String),
-    /// Adds a bill that whoever adds it has laid out.
+    /// Adds a bill that this member paid, shared by the present members.
     Add {
         /// What for.
         title: String,
@@ -63,7 +65,7 @@ pub enum Change {
     RemoveItem(String),
     /// Of what several have written under one name, this text holds.
     Agree(String, String),
-    /// The bank is asked to collect it: whoever joins later takes no part.
+    /// The bank is asked to collect it.
     Ask,
     /// Erases the bill.
     Remove,
@@ -81,12 +83,12 @@ pub(crate) fn line(text: &str, letters_max: usize) -> Result<String, Refusal> {
     }
 }
 
-fn sum(minor: u64) -> Result<String, Refusal> {
+pub(crate) fn sum(minor: u64) -> Result<String, Refusal> {
     Amount::new(minor).map(|_| minor.to_string()).map_err(|_| Refusal::Large)
 }
 
 /// What an edit writes, and under what it erases.
-type EditEffects = (Vec<(String, String)>, Vec<String>);
+pub(crate) type EditEffects = (Vec<(String, String)>, Vec<String>);
 
 impl Group {
     /// Changes the group.
@@ -99,36 +101,56 @@ impl Group {
             return Err(Refusal::Outside);
         }
         let drawn: [u8; 16] = std::array::from_fn(|at| entropy[at]);
-        let (written, erased) = match edit {
-            Edit::Name(name) => (vec![("name".to_owned(), line(&name, NAME_MAX)?)], Vec::new()),
-            Edit::Invite => (vec![self.document.opening(&drawn)], Vec::new()),
+        let (kind, subject, effects) = match edit {
+            Edit::Name(name) => {
+                let written = vec![("name".to_owned(), line(&name, NAME_MAX)?)];
+                (Kind::Rename, String::new(), (written, Vec::new()))
+            }
+            Edit::Invite => {
+                let effects = (vec![self.document.opening(&drawn)], Vec::new());
+                return self.check_room(&effects).and_then(|()| self.write(effects));
+            }
             Edit::Remove(id) => {
-                let id = members.iter().find(|it| hex(&it.id) == id).ok_or(Refusal::Missing)?.id;
-                let gone = (people::about(&id, "gone"), LEFT.to_owned());
-                (vec![gone], vec![people::about(&id, "name"), DOOR.to_owned()])
+                let member = members.iter().find(|it| hex(&it.id) == id).ok_or(Refusal::Missing)?.id;
+                let (document, present) = (&self.document, self.document.present());
+                let mut written = vec![(people::about(&member, "gone"), LEFT.to_owned())];
+                written.extend(document.unfixed_bills().flat_map(|it| document.fix_shares(it, &present)));
+                written.extend(self.retain_name(&id, document.name_of(&id)));
+                (Kind::Leave, id, (written, vec![people::about(&member, "name"), DOOR.to_owned()]))
             }
             Edit::Add { title, minor, at } => {
                 let (title, id) = (line(&title, NAME_MAX)?, self.fresh_id());
                 let made = format!("{} {at}", hex(&drawn));
                 let all =
                     [("made", made), ("title", title), ("sum", sum(minor)?), ("to", hex(&me))];
-                (all.map(|(what, text)| (format!("b/{id}/{what}"), text)).into(), Vec::new())
+                let mut written = self.document.fix_shares(&id, &self.document.present());
+                written.extend(all.map(|(what, text)| (format!("b/{id}/{what}"), text)));
+                (Kind::Add, id, (written, Vec::new()))
             }
             Edit::Bill(id, change) => {
+                let kind = match change {
+                    Change::Remove => Kind::Delete,
+                    Change::Ask => Kind::Collect,
+                    _ => Kind::Edit,
+                };
                 let (written, erased) = self.change(&id, change)?;
                 let whole = |what: String| format!("b/{id}/{what}");
                 let written = written.into_iter().map(|(what, text)| (whole(what), text));
-                (written.collect(), erased.into_iter().map(whole).collect())
+                let effects = (written.collect(), erased.into_iter().map(whole).collect());
+                (kind, id, effects)
             }
         };
-        if erased.is_empty() && self.document.is_full() {
-            return Err(Refusal::Full);
-        }
-        self.document.write(me, written, &erased)
+        self.check_room(&effects)?;
+        self.commit(kind, &subject, effects)
+    }
+
+    /// A full group accepts only edits that erase something.
+    pub(crate) fn check_room(&self, (_, erased): &EditEffects) -> Result<(), Refusal> {
+        if erased.is_empty() && self.document.is_full() { Err(Refusal::Full) } else { Ok(()) }
     }
 
     /// Ids sort as their things were added.
-    fn fresh_id(&self) -> String {
+    pub(crate) fn fresh_id(&self) -> String {
         format!("{:08x}{}", self.document.stamp(), hex(&self.me()[..4]))
     }
 
@@ -148,6 +170,10 @@ impl Group {
             Change::ToMember(to) => member(&to).and_then(|()| one("to", to)),
             Change::ToShop(Person { name, device }) => {
                 one("to", format!("{} {}", line(&device, NAME_MAX)?, line(&name, NOTE_MAX)?))
+            }
+            Change::Split(split) if bill.items.iter().any(|it| it.id.starts_with(EXACT)) => {
+                let fields = [("split", split.word().to_owned()), ("sum", sum(bill.heading.minor)?)];
+                Ok((fields.map(|(what, text)| (what.to_owned(), text)).into(), vec![format!("i/{EXACT}")]))
             }
             Change::Split(split) => one("split", split.word().to_owned()),
             Change::Weight(_, weight) if weight > WEIGHT_MAX => Err(Refusal::Large),

@@ -3,7 +3,8 @@
 
 use crate::document::{Document, SavedDocument};
 use crate::edit::{NAME_MAX, line};
-use crate::people::{InvitationSecret, Member};
+use crate::history::Kind;
+use crate::people::{InvitationSecret, Member, hex};
 use crate::sealing::{self, Keys, Reader, UnsealError};
 use automerge::AutomergeError;
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -136,7 +137,9 @@ pub(crate) struct LocalState {
 pub struct Group {
     pub(crate) kept: LocalState,
     pub(crate) document: Document,
-    keys: Keys,
+    pub(crate) keys: Keys,
+    /// The time for new events, in Unix seconds; 0 if unknown.
+    pub(crate) now: u32,
 }
 
 /// What follows from a board's answer.
@@ -159,7 +162,7 @@ impl Group {
         let mut group = Self::empty(id, entropy)?;
         let mut written = group.document.joining(&group.keys.sender, founder.checked()?);
         written.extend([("name".to_owned(), line(name, NAME_MAX)?), group.document.opening(&door)]);
-        group.document.write(group.me(), written, &[])?;
+        group.write((written, Vec::new()))?;
         Ok(group)
     }
 
@@ -180,7 +183,7 @@ impl Group {
     }
 
     fn of(kept: LocalState, saved: SavedDocument) -> Result<Self, Refusal> {
-        Ok(Self { keys: Keys::new(&kept.seed), document: Document::load(saved)?, kept })
+        Ok(Self { keys: Keys::new(&kept.seed), document: Document::load(saved)?, kept, now: 0 })
     }
 
     /// Reads what [`Group::save`] gave.
@@ -273,20 +276,22 @@ impl Group {
             _ => None,
         })?;
         let theirs = borsh::from_slice(&plain).ok().and_then(|it| Document::load(it).ok());
-        let mut theirs = theirs.filter(|it| it.seen() == label.seen).ok_or(None)?;
-        if let Some((_, me)) = &self.kept.waiting {
+        let theirs = theirs.filter(|it| it.seen() == label.seen).ok_or(None)?;
+        if self.kept.waiting.is_some() {
             let all = theirs.members();
             if all.len() >= PEOPLE_MAX - MEMBERS_MAX
                 || all.iter().filter(|it| !it.is_gone).count() >= MEMBERS_MAX
             {
                 return Err(Some(Trouble::Crowded));
             }
-            let written = theirs.joining(&self.keys.sender, me.clone());
-            theirs.write(self.me(), written, &[]).map_err(|_| None)?;
         }
+        let (before, present) = (self.document.clone(), theirs.present());
         self.document.merge(theirs).map_err(|_| None)?;
-        self.kept.waiting = None;
-        Ok(())
+        if let Some((_, me)) = self.kept.waiting.take() {
+            let written = self.document.joining(&self.keys.sender, me);
+            self.commit(Kind::Join, &hex(&self.me()), (written, Vec::new())).map_err(|_| None)?;
+        }
+        self.repair(&before, &present, &label.sender.id()).map_err(|_| None)
     }
 }
 

@@ -6,14 +6,21 @@
 //! groups does not load Automerge. See docs/guides/groups.md.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod action;
+mod balances;
+mod collection;
 mod document;
 pub mod edit;
 #[cfg(target_family = "wasm")]
 mod exports;
+mod former;
 mod group;
+mod history;
+mod legacy;
 pub mod page;
 mod people;
 mod sealing;
+mod settlement;
 pub mod split;
 pub mod view;
 

@@ -1,7 +1,9 @@
 //! Call protocol between the wallet page and this module: length-prefixed JSON followed by binary
 //! data.
 
+use crate::action::Action;
 use crate::edit::Edit;
+use crate::former::Cursor;
 use crate::group::{Group, Invitation, Person, Refusal};
 use crate::people::{hex, unhex};
 use hundi_engine::board::MESSAGE_BYTES_MAX;
@@ -13,6 +15,8 @@ use serde_json::{Value, json};
 struct Call {
     /// 32 fresh bytes, in hexadecimal digits.
     entropy: String,
+    #[serde(default)]
+    now_ms: u64,
     what: CallKind,
 }
 
@@ -33,6 +37,10 @@ enum CallKind {
         me: Person,
     },
     Edit(Edit),
+    /// Returns no bytes if nothing changed.
+    Act(Action),
+    Summary,
+    History,
     /// The group, and all of one bill.
     View {
         bill: Option<String>,
@@ -43,6 +51,10 @@ enum CallKind {
     },
     /// The bytes are a board's answer.
     Hear,
+    /// `Ask` on the channel for former members.
+    AskFormer { brings: bool, cursor: Cursor },
+    /// `Hear` on that channel. Returns no bytes if nothing changed.
+    HearFormer { cursor: Cursor },
 }
 
 /// The group that a page works on.
@@ -65,11 +77,17 @@ impl Page {
         let read = || {
             let (length, rest) = said.split_first_chunk()?;
             let (json, bytes) = rest.split_at_checked(u32::from_le_bytes(*length) as usize)?;
-            let Call { entropy, what } = serde_json::from_slice(json).ok()?;
-            Some((what, unhex::<[u8; 32]>(&entropy)?, bytes))
+            let Call { entropy, now_ms, what } = serde_json::from_slice(json).ok()?;
+            Some((what, now_ms, unhex::<[u8; 32]>(&entropy)?, bytes))
         };
-        let (what, entropy, bytes) = read().ok_or(Refusal::Unreadable)?;
+        let (what, now_ms, entropy, bytes) = read().ok_or(Refusal::Unreadable)?;
         let stored = |group: &Group| (json!(hex(&group.kept.id)), group.save());
+        let board_answer = || codec::decode(bytes, MESSAGE_BYTES_MAX).map_err(|_| Refusal::Unreadable);
+        let stamp = self.0.as_ref().map(|it| it.document.stamp());
+        let changed = |group: &Group| if Some(group.document.stamp()) == stamp { Vec::new() } else { group.save() };
+        if let Some(group) = &mut self.0 {
+            group.now = u32::try_from(now_ms / 1_000).unwrap_or(0);
+        }
         Ok(match what {
             CallKind::Open => {
                 self.0 = Some(Group::open(bytes)?);
@@ -89,6 +107,12 @@ impl Page {
                 self.group()?.edit(edit, &entropy)?;
                 stored(self.group()?)
             }
+            CallKind::Act(action) => {
+                self.group()?.act(action)?;
+                (Value::Null, changed(self.group()?))
+            }
+            CallKind::Summary => (json!(self.group()?.summary()), Vec::new()),
+            CallKind::History => (json!(self.group()?.history()), Vec::new()),
             CallKind::View { bill } => {
                 let group = self.group()?;
                 let bill = bill.and_then(|id| group.bill(&id));
@@ -97,11 +121,18 @@ impl Page {
             CallKind::Ask { brings } => {
                 (Value::Null, codec::encode(&self.group()?.ask(brings.then_some(&entropy))))
             }
+            CallKind::AskFormer { brings, cursor } => {
+                let question = self.group()?.ask_former(brings.then_some(&entropy), &cursor);
+                (Value::Null, codec::encode(&question))
+            }
+            CallKind::HearFormer { mut cursor } => {
+                let outcome = self.group()?.hear_former(&board_answer()?, &mut cursor)?;
+                let answer = json!({ "is_more": outcome.is_more, "brings": outcome.brings, "cursor": cursor });
+                (answer, changed(self.group()?))
+            }
             CallKind::Hear => {
-                let answer =
-                    codec::decode(bytes, MESSAGE_BYTES_MAX).map_err(|_| Refusal::Unreadable)?;
                 let group = self.group()?;
-                let heard = group.hear(&answer);
+                let heard = group.hear(&board_answer()?);
                 (json!(heard), if heard.is_more { group.save() } else { Vec::new() })
             }
         })

@@ -72,6 +72,12 @@ impl Document {
         members.into_iter().map(|(_, member)| member).collect()
     }
 
+    /// A member's name. After leaving, it is kept only for their bills and payments.
+    pub(crate) fn name_of(&self, id: &str) -> &str {
+        let [name, was] = ["name", "was"].map(|it| self.text(&format!("m/{id}/{it}")));
+        if name.is_empty() { was } else { name }
+    }
+
     /// The secrets that let somebody in. Whoever has left knows the earlier ones, so each says how many had left when it was made.
     pub(crate) fn doors(&self) -> Vec<InvitationSecret> {
         let gone = self.gone();

@@ -3,6 +3,7 @@
 use crate::document::{Document, VersionedText};
 use crate::edit::WEIGHT_MAX;
 use crate::group::{Group, Trouble};
+use crate::legacy::FIXED;
 use crate::people::{self, hex};
 use crate::split::{Split, divide};
 use hundi_ledger::money::Amount;
@@ -132,8 +133,7 @@ impl Group {
     /// The group, with a line for each bill.
     pub fn view(&self) -> View {
         let (document, waiting) = (&self.document, self.kept.waiting.as_ref());
-        let ids = document.under("b/").filter_map(|(name, _)| name.strip_suffix("/made"));
-        let mut bills: Vec<Heading> = ids.filter_map(|id| heading(document, id)).collect();
+        let mut bills: Vec<Heading> = document.bill_ids().filter_map(|id| heading(document, id)).collect();
         bills.reverse();
         View {
             id: hex(&self.kept.id),
@@ -149,11 +149,15 @@ impl Group {
 
     /// One bill, unless it was removed.
     pub fn bill(&self, id: &str) -> Option<Bill> {
-        let (document, people) = (&self.document, people(&self.document));
-        let (heading, items) = (heading(document, id)?, items(document, id, &people));
+        self.bill_among(id, &people(&self.document))
+    }
+
+    pub(crate) fn bill_among(&self, id: &str, people: &[Person]) -> Option<Bill> {
+        let document = &self.document;
+        let (heading, items) = (heading(document, id)?, items(document, id, people));
         let text = |what: &str| document.text(&format!("b/{id}/{what}"));
         let weight = |it: &Person| {
-            let unsaid = u64::from(!it.member.is_gone && !heading.is_asked);
+            let unsaid = u64::from(!it.member.is_gone && text("asked").is_empty());
             it.said(document, &format!("b/{id}/w/")).parse().unwrap_or(unsaid).min(WEIGHT_MAX)
         };
         let weights: Vec<u64> = people.iter().map(weight).collect();
@@ -162,7 +166,7 @@ impl Group {
         let by = match split {
             Split::Shares => weights.clone(),
             Split::Items if items.iter().any(|it| it.minor > 0) => {
-                eaten(&items, &people, &takes_part)
+                eaten(&items, people, &takes_part)
             }
             Split::Equal | Split::Items => takes_part,
         };
@@ -179,22 +183,41 @@ impl Group {
     }
 }
 
+impl Document {
+    /// Oldest first.
+    pub(crate) fn bill_ids(&self) -> impl Iterator<Item = &str> {
+        self.under("b/").filter_map(|(name, _)| name.strip_suffix("/made"))
+    }
+
+    pub(crate) fn has_bill(&self, id: &str) -> bool {
+        !self.text(&format!("b/{id}/made")).is_empty()
+    }
+}
+
 /// Whoever has left and come back on the same phone is one person in a bill.
-struct Person {
-    member: Member,
+pub(crate) struct Person {
+    pub(crate) member: Member,
     /// Those that it has had, the latest last.
-    ids: Vec<String>,
+    pub(crate) ids: Vec<String>,
 }
 
 impl Person {
+    pub(crate) fn has_id(&self, id: &str) -> bool {
+        self.ids.iter().any(|it| it == id)
+    }
+
     /// What stands for it under a name that begins so.
-    fn said<'a>(&self, document: &'a Document, begin: &str) -> &'a str {
+    pub(crate) fn said<'a>(&self, document: &'a Document, begin: &str) -> &'a str {
         let mut said = self.ids.iter().rev().map(|id| document.text(&format!("{begin}{id}")));
         said.find(|it| !it.is_empty()).unwrap_or_default()
     }
 }
 
-fn people(document: &Document) -> Vec<Person> {
+pub(crate) fn position(people: &[Person], id: &str) -> Option<usize> {
+    people.iter().position(|it| it.has_id(id))
+}
+
+pub(crate) fn people(document: &Document) -> Vec<Person> {
     let mut people: Vec<Person> = Vec::new();
     for member in document.members().into_iter().map(Member::from) {
         match people.iter_mut().find(|it| it.member.device == member.device) {
@@ -226,7 +249,7 @@ fn heading(document: &Document, id: &str) -> Option<Heading> {
         at: at.parse::<u32>().unwrap_or(0).into(),
         title: text("title").to_owned(),
         minor: Some(minor(text("sum"))).filter(|it| *it > 0).unwrap_or_else(of_items),
-        is_asked: !text("asked").is_empty(),
+        is_asked: document.versions(&format!("b/{id}/asked")).any(|it| it.text != FIXED),
     })
 }
 
@@ -261,7 +284,7 @@ fn disputes(document: &Document, bill: &str) -> Vec<Dispute> {
         let texts = written.iter().rev().filter(|it| said.insert(&it.text));
         let texts: Vec<Text> =
             texts.map(|it| Text { by: hex(&it.by), text: it.text.clone() }).collect();
-        (texts.len() > 1).then(|| Dispute { what: what.to_owned(), texts })
+        (texts.len() > 1 && what != "asked" && !what.starts_with("hold/")).then(|| Dispute { what: what.to_owned(), texts })
     };
     document.under(&format!("b/{bill}/")).filter_map(dispute).collect()
 }

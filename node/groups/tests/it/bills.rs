@@ -32,13 +32,13 @@ fn a_bill_is_split_equally_by_shares_or_by_what_each_one_had() {
     assert_eq!(parts(&edit(Change::Sum(0))), [0, 70_000, 10_000]);
     assert_eq!(parts(&edit(Change::RemoveItem(fish))), [0, 10_000, 10_000]);
 
-    // Whoever comes later shares what is open, and nothing that the bank was asked for.
+    // A newcomer changes no existing shares.
     edit(Change::Ask);
     let open = add(&mut asha, "Taxi", 400);
     visit(&mut asha, &mut board);
     let late = join(&asha.invitation().unwrap(), "Late", &mut board);
     assert_eq!(parts(&late.bill(&id).unwrap()), [0, 10_000, 10_000, 0]);
-    assert_eq!(parts(&late.bill(&open).unwrap()), [100; 4]);
+    assert_eq!(parts(&late.bill(&open).unwrap()), [134, 133, 133, 0]);
 }
 
 #[test]

@@ -1,8 +1,10 @@
 //! Groups as phones have them: through their public interface, and boards that keep what a gateway or a box keeps.
 #![allow(clippy::unwrap_used)]
 
+mod balances;
 mod bills;
 mod members;
+mod phone;
 
 use hundi_engine::board::{Board, InMemory, Question};
 use hundi_groups::edit::{Change, Edit};
