@@ -95,6 +95,9 @@ function shown(all, here) {
   return [...whole.values()];
 }
 
+/** The stored payments of the bank, without those whose IDs are `here`. */
+export const bankPayments = (here) => shown(rows, here);
+
 /** How many times longer the bank wants this page to wait, because many are open. Who waits for a payment does not. */
 let pace = 1;
 

@@ -2,6 +2,8 @@
 
 /** Where the bills that the bank collects are noted, by their references: only this phone knows what they are for. */
 export const BILLS = "bills";
+/** Storage key of unread reminders and failed collections. */
+export const NOTICES = "group-notices";
 
 const load = () => import("/page/groups/app.js");
 

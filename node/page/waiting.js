@@ -2,7 +2,7 @@
 
 import { html, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
-import { billOf } from "/page/groups.js";
+import { NOTICES, billOf } from "/page/groups.js";
 import { atCounter, unanswered } from "/page/online.js";
 import { Back, Bar, Dock, Icon, Seal } from "/page/parts.js";
 import { called, isUrgent, sureness, waitsForPayee } from "/page/payment.js";
@@ -25,6 +25,10 @@ function Asks({ request, answered, go }) {
   return html`<${Card} name=${request.name} text=${text}><button class="or" onClick=${decline}>${say("no")}</button>
     <button class="do" onClick=${() => go("Asked", { request })}>${say("pay-it")}</button></${Card}><${Problem} text=${problem} />`;
 }
+
+/** Reminders and failed collections. */
+const ofGroups = (currency, go) => Object.values(JSON.parse(localStorage.getItem(NOTICES) ?? "{}")).slice(0, 2).map(({ key, text, name, minor, start }) =>
+  html`<${Card} key=${key} name=${name} text=${say(text, { name, sum: money(minor, currency) })}><button class="or" onClick=${() => go("Groups", { start })}>${say("look")}</button></${Card}>`);
 
 /** A box that a shop or the bank has named, and what a courier has on the way. */
 function ofVillage(own, go) {
@@ -90,6 +94,7 @@ export function cards({ own, account, balance, payments, claims, credits, reques
     ...Object.entries(account?.off ?? {}).filter(([way]) => has(`off-${way}`)).map(([way, notice]) => html`<${Card} key=${way} mark="!" text="${say(`off-${way}`)} ${notice}" />`),
     ...ofVouchers(claims, balance.currency, go),
     ...ofLimit(balance, own),
+    ...ofGroups(balance.currency, go),
     ...(own ? ofVillage(own, go) : []),
   ];
 }

@@ -4,16 +4,26 @@ import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { Code, Copy, Problem } from "/page/codes.js";
 import { ask, stay } from "/page/device.js";
 import { billOf } from "/page/groups.js";
+import { Amounts } from "/page/groups/amounts.js";
 import { Bill, NewBill, Shop } from "/page/groups/bill.js";
-import { show, tend } from "/page/groups/boards.js";
+import { show, tend as tendBoards } from "/page/groups/boards.js";
+import { Changes } from "/page/groups/changes.js";
 import { Collect, standing, useHolds } from "/page/groups/hold.js";
+import { markRead } from "/page/groups/notices.js";
 import { Field, News, Screen, nameOf, useTrying } from "/page/groups/parts.js";
+import { keepReconciled, recordPayments } from "/page/groups/reconcile.js";
+import { Cash, Repay } from "/page/groups/repay.js";
+import { Balance, Duplicates, Settle, balanceLabel } from "/page/groups/settle.js";
 import * as store from "/page/groups/store.js";
+import { accountOf, ownBalance, total } from "/page/groups/summary.js";
 import { Icon, Seal, initial } from "/page/parts.js";
 import { platform } from "/page/platform.js";
 import { money, say, shortDay } from "/page/words.js";
 
-export { tend };
+export function tend() {
+  tendBoards();
+  keepReconciled();
+}
 
 let styled = null;
 
@@ -35,13 +45,20 @@ function useStored(read) {
   return state;
 }
 
-function List({ open, go }) {
-  const { found, failed } = useStored(store.all);
-  const groups = found?.filter((it) => !it.hasLeft);
-  const row = ({ id, name, people, last }) => html`<button key=${id} class="entry" onClick=${() => open("Group", { id })}><b class="initial" aria-hidden="true">${initial(name)}</b>
-    <span class="who">${name}</span><span /><span class="who soft small">${[people > 1 ? say("g-so-many", { count: people }) : say(people ? "g-only-you" : "g-joining"), last].filter(Boolean).join(" · ")}</span></button>`;
+function List({ balance: { currency }, open, go }) {
+  const { found: [groups, snapshots = []] = [], failed } = useStored(() => Promise.all([store.all(), store.snapshots()]));
+  const row = ({ id, name, people, last }) => {
+    const snapshot = snapshots.find((it) => it.id === id);
+    const minor = snapshot ? ownBalance(snapshot) : 0;
+    const about = snapshot?.isFormer ? [say("g-former")] : [people > 1 ? say("g-so-many", { count: people }) : say(people ? "g-only-you" : "g-joining"), last];
+    return html`<button key=${id} class="entry" onClick=${() => open("Group", { id })}><b class="initial" aria-hidden="true">${initial(name)}</b>
+      <span class="who">${name}</span><b class="much">${minor !== 0 && money(Math.abs(minor), currency)}</b>
+      <span class="who soft small">${about.filter(Boolean).join(" · ")}</span><span class="small right">${snapshot && (minor !== 0 || last) && balanceLabel(minor)}</span></button>`;
+  };
+  const totals = [-1, 1].map((side) => total(snapshots.map(ownBalance).filter((it) => Math.sign(it) === side))).filter(Boolean);
   const way = ([icon, text]) => html`<p><${Icon} name=${icon} />${say(text)}</p>`;
   return html`<${Screen} title=${say("groups")} problem=${failed?.message} back=${() => go("Home")} button=${html`<button class="do" onClick=${() => open("Enter")}>${say("g-new")}</button>`}>
+    ${totals.length > 0 && html`<div class="totals">${totals.map((minor) => html`<${Balance} minor=${minor} currency=${currency} />`)}</div>`}
     ${groups?.length === 0 ? html`<p class="lead">${say("g-why")}</p><div class="steps">${[["code", "g-why-invite"], ["cash", "g-why-split"], ["shield", "g-why-held"]].map(way)}</div>` : html`<div>${groups?.map(row)}</div>`}
     <div class="links"><button class="text" onClick=${() => go("Pay")}>${say("g-scan")}</button></div></${Screen}>`;
 }
@@ -54,7 +71,7 @@ function Enter({ invitation, balance, account, open }) {
     if (!invitation) return;
     trying(async () => {
       const found = await store.invites(invitation);
-      const isIn = (await store.all()).some((it) => it.id === found.id && !it.isOutside && !it.hasLeft);
+      const isIn = (await store.snapshots()).some((it) => it.id === found.id && !it.group.is_waiting && !it.isFormer);
       isIn ? open("Group", { id: found.id }) : setInvited(found);
     })();
   }, []);
@@ -73,29 +90,47 @@ function Enter({ invitation, balance, account, open }) {
 }
 
 function Group(all) {
-  const { id, group, balance: { currency }, open } = all;
-  const holds = useHolds(group.bills, all);
+  const { id, group, summary, isFormer, isUnsent, balance: { currency }, open } = all;
+  const holds = useHolds(summary.bills, all);
   const [problem, trying] = useTrying();
   const back = () => open("List");
   const forget = html`<div class="links"><button class="text" onClick=${trying(() => confirm(say("g-forget-sure")) && store.forget(id).then(back))}>${say("g-forget")}</button></div>`;
   if (group.is_waiting) return html`<${Screen} title=${group.name} problem=${problem} back=${back}><p class="lead" role="status">${say("g-waiting")}</p><p>${say("g-waiting-why")}</p><${News} ...${all} isUnsent=${false} />${forget}</${Screen}>`;
   const people = group.members.filter((it) => !it.is_gone);
+  const net = (minor) => (minor ? say(minor > 0 ? "g-you-lent" : "g-you-borrowed", { sum: money(Math.abs(minor), currency) }) : "");
+  const balance = html`<${Balance} minor=${ownBalance(all)} currency=${currency}><div class="choices">
+    <button class="or" onClick=${() => open("Settle", { id })}>${say(summary.transfers.length > 0 ? "g-settle" : "g-balances")}</button></div></${Balance}><${Duplicates} ...${all} trying=${trying} />`;
+  const changes = html`<button class="text" onClick=${() => open("Changes", { id })}>${say("g-changes")}</button>`;
+  if (isFormer) {
+    const lines = summary.statement ?? summary.bills.map((it) => ({ ...it, net: it.net[group.me] }));
+    return html`<${Screen} title=${group.name} corner=${changes} problem=${problem} back=${back}><p class="note">${say("g-shut-out")}</p>${balance}<${News} ...${all} />
+      <ul>${lines.filter((it) => it.net).map((it) => html`<li class="event"><p>${it.title}<br /><span class="soft small">${shortDay(it.at)}</span></p><span class="small">${net(it.net)}</span></li>`)}</ul>
+      ${ownBalance(all) === 0 && !isUnsent && forget}</${Screen}>`;
+  }
+  const status = (bill) => {
+    const payers = Object.keys(bill.payers).map((it) => nameOf(group, it)).join(", ");
+    if (bill.is_disputed) return `! ${say("g-disputed")}`;
+    return holds[bill.reference] || !payers || (bill.is_asked && !bill.hold) ? standing(holds[bill.reference], bill) : `${shortDay(bill.at)} · ${say("g-paid-by", { name: payers })}`;
+  };
   const row = (bill) => html`<button key=${bill.id} class="entry line" onClick=${() => open("Bill", { id, billId: bill.id })}><span class="who">${bill.title}</span><b class="much">${money(bill.minor, currency)}</b>
-    <span class="who small">${standing(holds[bill.reference], bill)}</span><span class="soft small right">${shortDay(bill.at)}</span></button>`;
-  return html`<${Screen} title=${group.name} problem=${problem} back=${back} button=${html`<button class="do" onClick=${() => open("NewBill", { id })}>${say("g-new-bill")}</button>`}>
+    <span class="who soft small">${status(bill)}</span><span class="small right">${bill.hold?.state === "paid" ? shortDay(bill.at) : net(bill.net[group.me])}</span></button>`;
+  return html`<${Screen} title=${group.name} corner=${changes} problem=${problem} back=${back} button=${html`<button class="do" onClick=${() => open("NewBill", { id })}>${say("g-new-bill")}</button>`}>
+    ${summary.bills.length + summary.payments.length > 0 && balance}
     <button class="leads" onClick=${() => open("People", { id })}><span>${people.length > 1 ? say("g-so-many", { count: people.length }) : say(group.invitation ? "g-invite" : "g-only-you")}</span>
       <span class="seals">${people.slice(0, 5).map((it) => html`<${Seal} name=${it.name} />`)}</span><${Icon} name="next" /></button>
-    <${News} ...${all} />${group.trouble === "shut-out" && forget}
-    ${group.bills.length > 0 ? html`<div>${group.bills.map(row)}</div>` : html`<p class="soft">${say("g-no-bills")}</p>`}</${Screen}>`;
+    <${News} ...${all} />
+    ${group.bills.length > 0 ? html`<div>${summary.bills.map(row)}</div>` : html`<p class="soft">${say("g-no-bills")}</p>`}</${Screen}>`;
 }
 
 function People(all) {
-  const { id, group, own, edit, open } = all;
+  const { id, group, summary, own, balance: { currency }, edit, open } = all;
   const [problem, trying] = useTrying();
   const link = `${own.origin ?? location.origin}/#${group.invitation}`;
   const remove = (member) => trying(async () => {
     const isMe = member === group.me;
-    if (!confirm(say(isMe ? "g-leave-sure" : "g-remove-sure", { name: nameOf(group, member) }))) return;
+    const { balance } = accountOf(summary, member);
+    const words = { name: nameOf(group, member), sum: money(Math.abs(balance), currency) };
+    if (!confirm(`${say(isMe ? "g-leave-sure" : "g-remove-sure", words)} ${balance ? say("g-debt-stays", words) : ""}`)) return;
     await edit({ remove: member });
     if (isMe) open("List");
   });
@@ -112,7 +147,8 @@ function People(all) {
     <${Field} label=${say("g-name")} value=${group.name} maxlength="80" save=${(name) => edit({ name })} /></${Screen}>`;
 }
 
-const INSIDE = { Bill, Collect, Group, NewBill, People, Shop };
+const INSIDE = { Amounts, Bill, Cash, Changes, Collect, Group, NewBill, People, Repay, Settle, Shop };
+const FOR_FORMER_MEMBERS = { Cash, Changes, Repay, Settle };
 
 /** A screen of one group. */
 function Inside(all) {
@@ -122,16 +158,21 @@ function Inside(all) {
     show(id);
     return () => show(null);
   }, []);
+  useEffect(() => {
+    if (!found) return;
+    markRead(found, all);
+    recordPayments(found).catch(() => {});
+  }, [found?.version]);
   if (failed) return html`<${Screen} title=${say("groups")} back=${() => open("List")}><${Problem} text=${failed.message} /></${Screen}>`;
   if (!found) return null;
-  if (billId && !found.bill) return html`<${Screen} title=${found.group.name} back=${() => open("Group", { id })}><${Problem} text=${say("g-missing")} /></${Screen}>`;
+  if (billId && !found.bill && !found.isFormer) return html`<${Screen} title=${found.group.name} back=${() => open("Group", { id })}><${Problem} text=${say("g-missing")} /></${Screen}>`;
   const edit = (what) => store.edit(id, what);
-  return html`<${INSIDE[page]} ...${all} ...${found} edit=${edit} change=${(what) => edit({ bill: [billId, what] })} />`;
+  return html`<${found.isFormer ? FOR_FORMER_MEMBERS[page] ?? Group : INSIDE[page]} ...${all} ...${found} act=${(what) => store.act(id, what)} edit=${edit} change=${(what) => edit({ bill: [billId, what] })} />`;
 }
 
 export function Groups(all) {
-  const { invitation, reference } = all;
-  const [at, setAt] = useState(() => (invitation ? { page: "Enter" } : billOf(reference) ? { ...billOf(reference), page: "Bill" } : { page: "List" }));
+  const { invitation, reference, start } = all;
+  const [at, setAt] = useState(() => (invitation ? { page: "Enter" } : billOf(reference) ? { ...billOf(reference), page: "Bill" } : start ?? { page: "List" }));
   useEffect(() => { tend(); }, []);
   const open = (page, parts) => {
     setAt({ page, invitation: undefined, ...parts });

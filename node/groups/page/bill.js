@@ -1,16 +1,17 @@
-// A bill while its people edit it: what it is for, who gets the money, and who pays how much.
+// A bill while its people edit it: what it is for, who paid it, and who owes how much.
 
 import { html } from "/page/vendor/preact.js";
 import { Scanner } from "/page/codes.js";
 import { ask } from "/page/device.js";
 import { Held, isRunning, standing, useHolds } from "/page/groups/hold.js";
-import { Field, News, Screen, nameOf, typed, useTrying } from "/page/groups/parts.js";
+import { Field, News, Screen, nameOf, payerNames, typed, useTrying } from "/page/groups/parts.js";
 import { view } from "/page/groups/store.js";
-import { Bar, Gap } from "/page/parts.js";
+import { accountOf, total } from "/page/groups/summary.js";
+import { Bar } from "/page/parts.js";
 import { bankNow, called } from "/page/payment.js";
 import { money, readSum, say, sign } from "/page/words.js";
 
-const SPLITS = ["equal", "items", "shares"];
+const SPLITS = ["equal", "exact", "items", "shares"];
 
 /** No sum is nothing: a bill then is what its items add up to. */
 const sumOf = (text, currency) => (text.trim() ? readSum(text, currency) : 0);
@@ -45,11 +46,11 @@ export function Shop({ id, billId, own, change, open }) {
 /** Two have written different things at once: both stay until somebody chooses. */
 function Dispute({ dispute: { what, texts }, group, bill, currency, choose }) {
   const [kind, of, part] = what.split("/");
-  const item = bill.items.find((it) => it.id === of)?.name;
+  const item = of?.startsWith("x") ? nameOf(group, of.slice(1)) : bill.items.find((it) => it.id === of)?.name;
   const subject = kind === "i" ? [item, what.split("/")[3] && nameOf(group, what.split("/")[3])].filter(Boolean).join(", ") : kind === "w" ? nameOf(group, of) : say(`g-about-${kind}`);
   const shown = (text) => {
     if (kind === "sum" || part === "price") return money(Number(text), currency);
-    if (kind === "to") return text.includes(" ") ? text.slice(text.indexOf(" ") + 1) : nameOf(group, text);
+    if (kind === "to") return payerNames(group, text, currency);
     if (kind === "w" || part === "w") return text === "0" ? say("g-no-part") : kind === "w" ? `× ${text}` : "✓";
     return kind === "split" ? say(`g-${text}`) : text;
   };
@@ -80,9 +81,26 @@ function Items(all) {
     ${bill.items.length > 0 && rest !== 0 && html`<p class="soft small">${say(rest > 0 ? "g-rest" : "g-discount", { sum: money(Math.abs(rest), currency) })}</p>`}`;
 }
 
-function Part({ part: { member, weight, minor }, group, bill, currency, doing }) {
+/** Who has paid their share in cash. That changes nobody's share, and the bank collects only the rest. */
+function CashShares({ group, summary, bill, currency, act, trying }) {
+  const pill = ({ member }) => {
+    const given = summary.payments.filter((it) => it.bill === bill.id && it.state === "paid" && accountOf(summary, it.from)?.id === member);
+    const toggle = async () => {
+      if (given.length === 0) await act({ cash: { from: member, to: bill.to.id, minor: bill.due[member], bill: bill.id } });
+      for (const { id } of given) await act({ cancel: id });
+    };
+    const canPay = member !== bill.to.id && bill.due[member] && !bill.is_settling && Object.keys(bill.payers).length < 2;
+    return (given.length > 0 || canPay) && html`<label key=${member} class="pill"><input type="checkbox" name="cash" checked=${given.length > 0} onChange=${trying(toggle)} />
+      ${nameOf(group, member)}${given.length > 0 && `: ${money(total(given.filter((it) => it.counts).map((it) => it.minor)), currency)}`}</label>`;
+  };
+  const pills = bill.parts.map(pill).filter(Boolean);
+  return pills.length > 0 && html`<fieldset class="pills"><legend class="small">${say("g-cash-shares")}</legend>${pills}</fieldset>`;
+}
+
+function Part({ part: { member, weight, minor }, group, bill, mode, currency, doing }) {
   const name = nameOf(group, member);
   const sum = html`<b class="much">${money(minor, currency)}</b>`;
+  if (mode === "exact") return html`<li class="part"><span class="who">${name}</span>${sum}</li>`;
   if (bill.split !== "shares") {
     return html`<li class="part"><label class="tick"><input type="checkbox" checked=${weight > 0} onChange=${doing({ weight: [member, weight > 0 ? 0 : 1] })} /><span class="who">${name}</span></label>${sum}</li>`;
   }
@@ -96,29 +114,40 @@ export function Bill(all) {
   const holds = useHolds([bill], all, true);
   const hold = holds[bill.reference];
   const back = () => open("Group", { id });
-  const remove = html`<button class="text" onClick=${trying(() => confirm(say("g-remove-bill-sure")) && change("remove").then(back))}>${say("g-remove-bill")}</button>`;
+  const remove = html`<button class="text" onClick=${() => open("Changes", { id, subject: billId })}>${say("g-changes")}</button>
+    <button class="text" onClick=${trying(() => confirm(say("g-remove-bill-sure")) && change("remove").then(back))}>${say("g-remove-bill")}</button>`;
   if (isRunning(hold)) return html`<${Held} ...${all} hold=${hold} back=${back} remove=${remove} />`;
   const doing = (what) => trying(() => change(what));
   const people = bill.parts.filter((it) => it.minor > 0 || !group.members.find(({ id }) => id === it.member).is_gone);
-  const payee = trying(({ target: { value } }) => (value === "scan" ? open("Shop", { id, billId }) : change({ to_member: value })));
+  const amounts = (kind) => open("Amounts", { id, billId, kind });
+  const hasSeveral = bill.to.device.startsWith("payers:");
+  const mode = bill.split === "items" && bill.items.length > 0 && bill.items.every((it) => it.id.startsWith("x")) ? "exact" : bill.split;
+  const payee = trying(({ target: { value } }) => (value === "scan" ? open("Shop", { id, billId }) : value === "several" ? amounts("payers") : change({ to_member: value })));
   const payees = group.members.filter((it) => !it.is_gone || it.id === bill.to.id);
-  const split = (it) => html`<label class="pill"><input type="radio" name="split" checked=${bill.split === it} onChange=${doing({ split: it })} />${say(`g-${it}`)}</label>`;
-  const parts = { group, bill, people, currency, change, doing, trying };
-  const next = () => {
+  const split = (it) => html`<label class="pill"><input type="radio" name="split" checked=${mode === it} onChange=${it === "exact" ? () => amounts(it) : doing({ split: it })} />${say(`g-${it}`)}</label>`;
+  const parts = { group, bill, people, mode, currency, change, doing, trying };
+  const next = (page) => () => {
     const wrong = document.querySelector(".group input:invalid");
-    wrong ? wrong.focus() : open("Collect", { id, billId });
+    wrong ? wrong.focus() : open(page, page === "Collect" ? { id, billId } : { id });
   };
-  const collect = bill.minor > 0 ? html`<button class="do" onClick=${next}>${say("g-collect", { sum: money(bill.minor, currency) })}</button>` : html`<${Gap} />`;
-  return html`<${Screen} title=${group.name} problem=${problem} back=${back} button=${collect}>
-    ${(hold || bill.is_asked) && html`<p class="note problem" role="status">${standing(hold, bill, group)}</p>`}
+  const due = total(Object.values(bill.due));
+  const isShop = !bill.to.id && !hasSeveral;
+  const collect = due > 0 && !hasSeveral && !bill.is_settling && html`<button class=${isShop ? "do" : "or"} onClick=${next("Collect")}>${say("g-collect", { sum: money(due, currency) })}</button>`;
+  const revise = (kind) => html`<button class="text" onClick=${() => amounts(kind)}>${say("g-change-amounts")}</button>`;
+  return html`<${Screen} title=${group.name} problem=${problem} back=${back} button=${(isShop && collect) || html`<button class="do" onClick=${next("Group")}>${say("done")}</button>`}>
+    ${(hold || (bill.is_asked && !bill.hold)) && html`<p class="note problem" role="status">${standing(hold, bill, group)}</p>`}
     ${bill.disputes.map((dispute) => html`<${Dispute} key=${dispute.what} ...${parts} dispute=${dispute} choose=${doing} />`)}
     <div class="pair"><${Field} label=${say("g-title")} name="title" maxlength="80" value=${bill.title} save=${(title) => change({ title })} />
       <${Field} label=${say("how-much", { currency: sign(currency) })} name="sum" inputmode="decimal" value=${typed(bill.minor, currency)} save=${(text) => change({ sum: sumOf(text, currency) })} /></div>
-    <label><span class="small">${say("g-about-to")}</span><select value=${bill.to.id} onChange=${payee}>${!bill.to.id && html`<option value="">${bill.to.name}</option>`}
-      ${payees.map((it) => html`<option value=${it.id}>${nameOf(group, it.id)}</option>`)}<option value="scan">${say("g-to-shop")}</option></select></label>
+    <label><span class="small">${say(isShop ? "g-owed-to" : "g-about-to")}</span><select value=${bill.to.id} onChange=${payee}>${!bill.to.id && html`<option value="">${hasSeveral ? say("g-several") : bill.to.name}</option>`}
+      ${payees.map((it) => html`<option value=${it.id}>${nameOf(group, it.id)}</option>`)}${!hasSeveral && html`<option value="several">${say("g-several")}</option>`}<option value="scan">${say("g-to-shop")}</option></select></label>
+    ${hasSeveral && html`<div class="debt"><p class="small">${Object.entries(bill.payers).map(([it, minor]) => `${nameOf(group, it)} ${money(minor, currency)}`).join(" + ")}</p>${revise("payers")}</div>`}
     <fieldset class="pills"><legend class="small">${say("g-about-split")}</legend>${SPLITS.map(split)}</fieldset>
-    ${bill.split === "items" && html`<${Items} ...${parts} />`}
+    ${mode === "items" && html`<${Items} ...${parts} />`}
     <ul>${people.map((part) => html`<${Part} key=${part.member} ...${parts} part=${part} />`)}</ul>
+    ${mode === "exact" && html`${total(bill.items.map((it) => it.minor)) !== bill.minor && html`<p class="note problem">${say("g-scaled")}</p>`}${revise("exact")}`}
+    <${CashShares} ...${all} ...${parts} />
     <${Field} label=${say("g-about-note")} name="note" maxlength="500" value=${bill.note} save=${(note) => change({ note })} />
+    ${!isShop && collect && html`<p class="soft small">${say("g-collect-why")}</p>${collect}`}
     <${News} ...${all} /><div class="links">${remove}</div></${Screen}>`;
 }

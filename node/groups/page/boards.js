@@ -2,7 +2,7 @@
 // one box to another, or to where the bank answers, carries the group's edits along.
 
 import { ask, phone } from "/page/device.js";
-import { all, hear, question, watch } from "/page/groups/store.js";
+import { askFormer, hear, hearFormer, question, snapshots, watch } from "/page/groups/store.js";
 import { platform } from "/page/platform.js";
 
 const [BANK, BOX_PORT] = ["bank", 4250];
@@ -48,15 +48,30 @@ async function atBox(name) {
   };
 }
 
-async function visit(name, id) {
+/** For each of this phone's member IDs, the statements and settlements already read. */
+const cursors = new Map();
+
+/** Exchanges statements and settlements between members and former members. */
+async function visitFormer(board, { id, me }) {
+  let progress = { is_more: true, brings: false, cursor: cursors.get(me) ?? {} };
+  for (let asked = 0; asked < QUESTIONS_MAX && (progress.is_more || progress.brings); asked++) {
+    const brought = progress.brings;
+    progress = await hearFormer(id, progress, new Uint8Array(await board.ask(await askFormer(id, progress))));
+    if (brought && progress.brings) break;
+  }
+  cursors.set(me, progress.cursor);
+}
+
+async function visit(name, { id, group, summary, isFormer }) {
   const board = await (name === BANK ? atBank() : atBox(name));
   try {
     for (let [asked, heard] = [0, { is_more: true, brings: false }]; asked < QUESTIONS_MAX && (heard.is_more || heard.brings); asked++) {
       const { bytes, edits } = await question(id, heard.brings);
       const brought = heard.brings;
-      heard = await hear(id, new Uint8Array(await board.ask(bytes)), { edits, isBank: name === BANK });
+      heard = await hear(id, new Uint8Array(await board.ask(bytes)), edits);
       if (brought && heard.brings) return;
     }
+    if (isFormer || summary.accounts.some((it) => it.is_gone)) await visitFormer(board, group);
   } finally {
     board.close();
   }
@@ -77,11 +92,12 @@ document.addEventListener("visibilitychange", () => { listed = null; });
 
 async function round(name) {
   busy.add(name);
-  listed ??= all().then((groups) => groups.map(({ id, version }) => ({ id, version })), () => { listed = null; return []; });
-  for (const { id, version } of await listed) {
+  listed ??= snapshots().catch(() => { listed = null; return []; });
+  for (const snapshot of await listed) {
+    const { id, version } = snapshot;
     const last = visited.get(`${name} ${id}`);
     if (last?.version === version && performance.now() < last.at + (id === shown ? OFTEN : last.isDone ? SELDOM : AGAIN)) continue;
-    const isDone = await visit(name, id).then(() => true, () => false);
+    const isDone = await visit(name, snapshot).then(() => true, () => false);
     visited.set(`${name} ${id}`, { version, isDone, at: performance.now() });
   }
   busy.delete(name);

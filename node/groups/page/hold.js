@@ -1,9 +1,10 @@
-// A bill at the bank, which holds each one's share until all have paid. What is shown of that is the bank's word, never the group's.
+// A bill at the bank, which holds each one's share until all have paid. Only its parties can ask the bank; they report to the group.
 
 import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { ask } from "/page/device.js";
 import { Screen, nameOf, useTrying } from "/page/groups/parts.js";
-import { note, recall } from "/page/groups/store.js";
+import { act, note, recall } from "/page/groups/store.js";
+import { total } from "/page/groups/summary.js";
 import { why } from "/page/online.js";
 import { Gap, Seal, Sum } from "/page/parts.js";
 import { clock, day, money, say, shortDay } from "/page/words.js";
@@ -12,6 +13,8 @@ import { clock, day, money, say, shortDay } from "/page/words.js";
 const HOLDS = "holds";
 /** How often it is asked, milliseconds; and about how many bills of a list. */
 const [ASK_EVERY, ASKED_MAX] = [3000, 10];
+/** How often an open and a failed collection are checked in the background, milliseconds. */
+const [CHECK_OPEN, CHECK_FAILED] = [20_000, 300_000];
 /** Within how many days people may be asked to pay. */
 const DAYS = [1, 7, 30];
 
@@ -35,8 +38,37 @@ async function atCounter(path, order) {
   } catch (refused) {
     if (refused.status === 401) token = null;
     if (refused.status === 401 && !isFresh) return atCounter(path, order);
-    throw new Error(refused.status ? why(refused) : refused.isUnsaved ? refused.message : say("not-reached"));
+    throw new Error(refused.status ? why(refused) : refused.isUnsaved ? refused.message : say("not-reached"), { cause: refused.code });
   }
+}
+
+/** Orders the states of a bill's collections. */
+const progress = (hold) => (!hold || hold.state === "absent" ? -1 : hold.state === "paid" ? Infinity : 2 * hold.attempt + Number(hold.state !== "open"));
+
+/** When each bill was last checked in the background. */
+const checked = new Map();
+
+/** Copies the bank's answers into the group, where they count in everybody's balances. */
+export async function reportHolds({ id, group, summary }, isOnline) {
+  let asked = 0;
+  for (const { id: bill, reference, hold, due, payers } of summary.bills.filter((it) => it.is_asked && it.hold?.state !== "paid")) {
+    const isDue = !(performance.now() < checked.get(reference) + (hold?.state === "open" ? CHECK_OPEN : CHECK_FAILED));
+    if (isOnline && isDue && asked++ < ASKED_MAX) {
+      const error = await atCounter(`/v1/holds/${reference}`).catch((it) => it);
+      if (!error || error.cause) checked.set(reference, performance.now());
+      // The bank gives the same answer to a member who is no party.
+      const isAbsent = error?.cause === "no-hold" && !hold && (due[group.me] || payers[group.me]);
+      if (isAbsent) await act(id, { hold: { bill, hold: { attempt: 0, state: "absent", shares: [], expires: 0 } } });
+    }
+    if (progress(holds[reference]) > progress(hold)) await act(id, { hold: { bill, hold: holds[reference] } });
+  }
+}
+
+/** A hold that this phone knows only from another member's report. */
+function reported({ reference, hold, to }, { summary, balance: { currency } }) {
+  const name = summary.accounts.find((it) => it.device === hold.to_device)?.name ?? to?.name ?? say("g-the-shop");
+  const shares = hold.shares.map((it) => ({ ...it, is_paid: hold.state === "paid" }));
+  return { ...hold, reference, currency, shares, to_name: name, amount_minor: total(shares.map((it) => it.amount_minor)), isReported: true };
 }
 
 const isReached = ({ own, isAway }) => own.online && !isAway;
@@ -53,7 +85,7 @@ export function useHolds(bills, all, closely) {
   useEffect(() => {
     let [timer, isWanted] = [0, isReached(all)];
     const look = async () => {
-      for (const reference of wanted) if (isWanted && !document.hidden) await atCounter(`/v1/holds/${reference}`).then(() => heard.add(reference), () => {});
+      for (const reference of wanted) if (isWanted && !document.hidden) await atCounter(`/v1/holds/${reference}`).then(() => heard.add(reference), ({ cause }) => cause === "no-hold" && heard.add(reference));
       if (isWanted) timer = setTimeout(look, ASK_EVERY);
     };
     watchers.add(setKnown);
@@ -64,23 +96,25 @@ export function useHolds(bills, all, closely) {
       watchers.delete(setKnown);
     };
   }, [wanted.join(), isReached(all)]);
-  return known;
+  useEffect(() => { reportHolds(all, false).catch(() => {}); }, [known]);
+  return Object.fromEntries(bills.map((it) => [it.reference, progress(it.hold) > progress(known[it.reference]) ? reported(it, all) : known[it.reference]]));
 }
 
 const payer = (group, { from }) => nameOf(group, group.members.findLast((it) => it.device === from)?.id);
 
 /** How far a bill is, in words; with its `group`, in a whole sentence. */
 export function standing(hold, bill, group) {
-  if (!hold) return say(bill.is_asked ? (group ? "g-asked-why" : "g-asked") : "g-not-asked");
+  if (!hold) return say(bill.is_asked && !bill.hold ? (group ? "g-asked-why" : "g-asked") : "g-not-asked");
+  if (hold.state === "open" && hold.isReported) return `◔ ${say("g-collecting")}`;
   if (hold.state === "open") return `◔ ${say("so-many-paid", { paid: hold.shares.filter((it) => it.is_paid).length, all: hold.shares.length })}`;
   if (hold.state === "paid") return `●●● ${say("g-paid", { name: hold.to_name })}`;
   if (!group) return `✕ ${say("g-returned")}`;
   return `✕ ${say(`g-${hold.state}`, { name: payer(group, hold.shares.find((it) => it.has_declined) ?? {}) })} ${say("g-all-returns")}`;
 }
 
-/** What the bill asks of each one. */
+/** What the bill asks of each one, after cash. */
 const sharesOf = (group, bill) =>
-  bill.parts.filter((it) => it.minor > 0).map(({ member, minor }) => ({ from: group.members.find((it) => it.id === member).device, amount_minor: minor }));
+  bill.parts.filter((it) => bill.due[it.member]).map(({ member }) => ({ from: group.members.find((it) => it.id === member).device, amount_minor: bill.due[member] }));
 
 const Line = ({ name, minor, currency, children }) =>
   html`<li class="part"><${Seal} name=${name} /><span class="who">${name}${children && html`<br />${children}`}</span><b class="much">${money(minor, currency)}</b></li>`;
@@ -92,11 +126,11 @@ export function Collect(all) {
   const [days, setDays] = useState(7);
   const hold = useHolds([bill], all, true)[bill.reference];
   const back = () => open("Bill", { id, billId });
-  useEffect(() => { if (isRunning(hold)) back(); }, [hold]);
+  useEffect(() => { if (isRunning(hold)) back(); }, [hold?.state]);
   const shares = sharesOf(group, bill);
   const to = bill.to.id ? nameOf(group, bill.to.id) : bill.to.name;
   const isOwed = shares.some((it) => it.from !== bill.to.device);
-  const hint = bill.disputes.length > 0 ? "g-choose-first" : !isOwed ? "g-nobody-owes" : !isReached(all) && "g-needs-bank";
+  const hint = bill.disputes.length > 0 ? "g-choose-first" : bill.is_settling ? "g-settling" : !isOwed ? "g-nobody-owes" : !isReached(all) && "g-needs-bank";
   const collect = trying(async () => {
     // First: an answer may be lost, and then the bank is asked what became of it.
     await change("ask");
@@ -105,7 +139,7 @@ export function Collect(all) {
   });
   const within = (it) => html`<label class="pill"><input type="radio" name="days" checked=${days === it} onChange=${() => setDays(it)} />${say(`g-days-${it}`)}</label>`;
   return html`<${Screen} title=${bill.title} problem=${hint ? say(hint) : problem} back=${back} button=${hint ? html`<${Gap} />` : html`<button class="do" onClick=${collect}>${say("g-ask")}</button>`}>
-    <div class="steps"><${Sum} kind="less" minor=${bill.minor} currency=${currency} /><p>${say("g-held-why", { name: to })}</p></div>
+    <div class="steps"><${Sum} kind="less" minor=${total(Object.values(bill.due))} currency=${currency} /><p>${say("g-held-why", { name: to })}</p></div>
     <fieldset class="pills"><legend class="small">${say("g-within")}</legend>${DAYS.map(within)}</fieldset>
     <ul>${shares.map((it) => html`<${Line} name=${payer(group, it)} minor=${it.amount_minor} currency=${currency}>${it.from === bill.to.device && html`<span class="soft small">${say("g-own-share")}</span>`}</${Line}>`)}</ul></${Screen}>`;
 }
@@ -121,14 +155,14 @@ export function Held(all) {
   const end = trying(() => confirm(say("g-end-sure")) && atCounter(`/v1/holds/${reference}/cancel`, {}));
   const told = (all) => all.map((it) => `${it.from} ${it.amount_minor}`).sort().join();
   const line = (it) => html`<${Line} name=${payer(group, it)} minor=${it.amount_minor} currency=${currency}>
-    <span class="small ${it.is_paid ? "sure" : "soft"}">${it.is_paid ? `✓ ${say(it.from === hold.to_device ? "g-own-share" : isOpen ? "g-is-held" : "g-has-paid")}` : `◔ ${say("g-not-yet")}`}</span></${Line}>`;
+    <span hidden=${isOpen && hold.isReported} class="small ${it.is_paid ? "sure" : "soft"}">${it.is_paid ? `✓ ${say(it.from === hold.to_device ? "g-own-share" : isOpen ? "g-is-held" : "g-has-paid")}` : `◔ ${say("g-not-yet")}`}</span></${Line}>`;
   const button = mine && isReached(all) && html`<button class="do" onClick=${pay}>${say("g-pay", { sum: money(mine.amount_minor, currency) })}</button>`;
   return html`<${Screen} title=${bill.title} problem=${problem} back=${back} button=${button}>
     <div class="steps" role="status"><${Sum} kind="less" minor=${hold.amount_minor} currency=${currency} /><p class="lead ${isOpen ? "" : "sure"}">${standing(hold, bill, group)}</p>
       <progress max=${shares.length} value=${paid} aria-hidden="true" />
       ${isOpen && html`<p class="small">${say("g-held-until", { name, day: day(expires), time: clock(expires) })}</p>`}
-      ${isOpen && !isReached(all) && html`<p class="soft small">${say("g-as-of", { time: shortDay(hold.heard) })}</p>`}</div>
+      ${isOpen && !hold.isReported && !isReached(all) && html`<p class="soft small">${say("g-as-of", { time: shortDay(hold.heard) })}</p>`}</div>
     ${(told(shares) !== told(sharesOf(group, bill)) || hold.to_device !== bill.to.device) && html`<p class="note problem">${say("g-differs", { sum: money(bill.minor, currency), name: bill.to.id ? nameOf(group, bill.to.id) : bill.to.name })}</p>`}
     <ul>${shares.map(line)}</ul>${bill.note && html`<p>${bill.note}</p>`}
-    <div class="links">${!isOpen ? remove : isReached(all) && html`<button class="text" onClick=${end}>${say(mine ? "g-refuse" : "g-end")}</button>`}</div></${Screen}>`;
+    <div class="links">${!isOpen ? remove : !hold.isReported && isReached(all) && html`<button class="text" onClick=${end}>${say(mine ? "g-refuse" : "g-end")}</button>`}</div></${Screen}>`;
 }

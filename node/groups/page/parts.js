@@ -3,16 +3,23 @@
 import { html, useEffect, useRef, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
 import { Bar, Dock } from "/page/parts.js";
-import { decimals, say } from "/page/words.js";
+import { decimals, money, say } from "/page/words.js";
 
 /** An edit reaches a board within so long, or somebody is told; milliseconds. */
 const SENT_WITHIN = 10_000;
 
 /** What a member is called. Two of one name are told apart. */
 export function nameOf({ members }, id) {
-  const { name } = members.find((it) => it.id === id) ?? {};
-  const same = members.filter((it) => it.name === name && !it.is_gone).map((it) => it.id);
-  return !name ? say("g-somebody") : same.indexOf(id) > 0 ? `${name} (${same.indexOf(id) + 1})` : name;
+  const { name, device } = members.find((it) => it.id === id) ?? {};
+  const same = [...new Set(members.filter((it) => it.name === name).map((it) => it.device))];
+  return !name ? say("g-somebody") : same.indexOf(device) > 0 ? `${name} (${same.indexOf(device) + 1})` : name;
+}
+
+/** Describes the value of a bill's `to` key: a member, several payers or a shop. */
+export function payerNames(group, text, currency) {
+  const [id, ...shop] = text.split(" ");
+  if (!id.startsWith("payers:")) return shop.join(" ") || nameOf(group, id);
+  return [...id.matchAll(/(\w+)=(\d+)/g)].map(([, member, minor]) => `${nameOf(group, member)} ${money(Number(minor), currency)}`).join(" + ");
 }
 
 /** A sum as people would type it. */
@@ -75,13 +82,13 @@ export function Field({ label, value, save, isQuiet, ...rest }) {
 }
 
 /** Whether the others can have what this phone has written, and this phone what they have. */
-export function News({ group, isUnsent, own, isAway }) {
+export function News({ group, isFormer, isUnsent, own, isAway }) {
   const [isStuck, setStuck] = useState(false);
   useEffect(() => {
     const timer = setTimeout(() => setStuck(isUnsent), isUnsent ? SENT_WITHIN : 0);
     return () => clearTimeout(timer);
   }, [isUnsent]);
-  if (group.trouble) return html`<${Problem} text=${say(`g-${group.trouble}`)} />`;
+  if (group.trouble && !isFormer) return html`<${Problem} text=${say(`g-${group.trouble}`)} />`;
   const isAlone = (isAway || !own.online) && own.boxes.length === 0;
   return (isAlone || isStuck) && html`<p class="soft small" role="status">${say(!isAlone ? "g-stuck" : isUnsent ? "g-unsent" : "g-alone")}</p>`;
 }

@@ -3,6 +3,7 @@
 
 import { call } from "/page/call.js";
 import { BILLS } from "/page/groups.js";
+import { accountOf } from "/page/groups/summary.js";
 import { openTable } from "/page/records.js";
 import { say } from "/page/words.js";
 
@@ -95,9 +96,37 @@ export const make = (what) => alone(() => {
 /** The `id` and `name` of the group to which a text invites. */
 export const invites = (text) => alone(() => tell({ read: text }).answer);
 
-export const view = (id, bill) => alone(async () => {
-  const { edits, sent } = await open(id);
-  return { ...tell({ view: { bill } }).answer, isUnsent: sent < edits };
+/** The latest snapshot of each group (see summary.js). */
+const cache = new Map();
+
+async function snapshot({ id, version: listed }) {
+  if (cache.get(id)?.version === listed) return cache.get(id);
+  const { version, hasLeft } = await open(id);
+  const [{ group }, summary] = [tell({ view: {} }).answer, tell("summary").answer];
+  for (const member of group.members) member.name ||= accountOf(summary, member.id).name;
+  return cache.set(id, { id, version, group, summary, isFormer: hasLeft || Boolean(summary.statement) || group.trouble === "shut-out" }).get(id);
+}
+
+/** All groups with their balances, most recently changed first. An unreadable group is skipped. */
+export async function snapshots() {
+  const found = await Promise.all((await all()).map((record) => alone(() => snapshot(record)).catch(() => null)));
+  return found.filter(Boolean);
+}
+
+export const view = (id, billId) => alone(async () => {
+  const record = await open(id);
+  const found = await snapshot(record);
+  const expense = found.summary.bills.find((it) => it.id === billId);
+  return { ...found, bill: expense && { ...tell({ view: { bill: billId } }).answer.bill, ...expense }, isUnsent: record.sent < record.edits };
+});
+
+export const history = (id) => alone(() => open(id).then(() => tell("history").answer));
+
+/** Applies an action of src/action.rs. */
+export const act = (id, act) => alone(async () => {
+  const record = await open(id);
+  const { bytes } = tell({ act });
+  if (bytes.length > 0) await keep({ ...record, edits: record.edits + 1 }, bytes);
 });
 
 export const edit = (id, edit) => alone(async () => {
@@ -117,15 +146,24 @@ export const question = (id, brings) => alone(async () => {
   return { edits, bytes: tell({ ask: { brings } }).bytes };
 });
 
-/** Takes the board's answer to that. Whoever has left keeps nothing once the bank's board has the news: everybody comes by there. */
-export const hear = (id, bytes, { edits, isBank }) => alone(async () => {
+/** Takes the board's answer to that. */
+export const hear = (id, bytes, edits) => alone(async () => {
   const record = await open(id);
   const { answer, bytes: changed } = tell("hear", bytes);
-  const isOver = record.hasLeft && isBank && edits === record.edits;
   if (answer.is_more) await keep(record, changed);
-  else if (!answer.brings && (isOver || record.sent < edits)) {
-    await (isOver ? table.write([], [id]) : table.write([{ ...record, sent: edits }]));
+  else if (!answer.brings && record.sent < edits) {
+    await table.write([{ ...record, sent: edits }]);
     watchers.forEach((told) => told(id));
   }
+  return answer;
+});
+
+/** `question` and `hear` for the channel between members and former members. */
+export const askFormer = (id, progress) => alone(() => open(id).then(() => tell({ ask_former: progress }).bytes));
+
+export const hearFormer = (id, progress, bytes) => alone(async () => {
+  const record = await open(id);
+  const { answer, bytes: changed } = tell({ hear_former: progress }, bytes);
+  if (changed.length > 0) await keep(record, changed);
   return answer;
 });

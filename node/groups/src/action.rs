@@ -22,18 +22,38 @@ type Amounts = BTreeMap<String, u64>;
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Action {
     /// Sets who paid a bill. The total becomes the bill's amount.
-    Payers { bill: String, amounts: Amounts },
+    Payers {
+        bill: String,
+        amounts: Amounts,
+    },
     /// Sets exact shares. The total becomes the bill's amount.
-    Exact { bill: String, amounts: Amounts },
-    Cash { from: String, to: String, minor: u64, bill: Option<String> },
+    Exact {
+        bill: String,
+        amounts: Amounts,
+    },
+    Cash {
+        from: String,
+        to: String,
+        minor: u64,
+        bill: Option<String>,
+    },
     /// Reports a wallet payment. Idempotent; only the payer's report revises an earlier one.
-    Wallet { id: String, from: String, to: String, minor: u64, state: State },
+    Wallet {
+        id: String,
+        from: String,
+        to: String,
+        minor: u64,
+        state: State,
+    },
     /// Cancels a cash record.
     Cancel(String),
     /// Confirms that a cash record is not a duplicate.
     Confirm(String),
     /// Reports the bank's state of a bill. Idempotent.
-    Hold { bill: String, hold: Collection },
+    Hold {
+        bill: String,
+        hold: Collection,
+    },
     /// Reminds a member to pay this one.
     Remind(String),
     /// Publishes this member's standing payment request.
@@ -50,7 +70,10 @@ impl Group {
         let me = hex(&self.me());
         let row = match action {
             Action::Payers { .. } | Action::Exact { .. } | Action::Undo(_) | Action::Clear
-                if !self.document.present().contains(&me) => return Err(Refusal::Outside),
+                if !self.document.present().contains(&me) =>
+            {
+                return Err(Refusal::Outside);
+            }
             Action::Payers { bill, amounts } => {
                 let fields = vec![("to".to_owned(), self.document.encode_payers(&amounts))];
                 return self.set_amounts(&bill, &amounts, fields, Vec::new());
@@ -70,13 +93,19 @@ impl Group {
                 return self.commit_settlement(Kind::Cash, &self.draft(from, to, minor, bill)?);
             }
             Action::Wallet { id, from, to, minor, state } => {
-                return self.report(Settlement { id, state, is_cash: false, ..self.draft(from, to, minor, None)? });
+                return self.report(Settlement {
+                    id,
+                    state,
+                    is_cash: false,
+                    ..self.draft(from, to, minor, None)?
+                });
             }
             Action::Cancel(id) => {
                 return self.commit_settlement(Kind::Cancel, &self.cash(&id)?.revised(State::Void));
             }
             Action::Confirm(id) => {
-                let record = Settlement { is_separate: true, ..self.cash(&id)?.revised(State::Paid) };
+                let record =
+                    Settlement { is_separate: true, ..self.cash(&id)?.revised(State::Paid) };
                 return self.commit_settlement(Kind::Confirm, &record);
             }
             Action::Undo(id) => return self.undo(&id),
@@ -97,7 +126,13 @@ impl Group {
         self.write((vec![row], Vec::new()))
     }
 
-    fn set_amounts(&mut self, bill: &str, amounts: &Amounts, mut fields: Vec<(String, String)>, erased: Vec<String>) -> Result<(), Refusal> {
+    fn set_amounts(
+        &mut self,
+        bill: &str,
+        amounts: &Amounts,
+        mut fields: Vec<(String, String)>,
+        erased: Vec<String>,
+    ) -> Result<(), Refusal> {
         let current = self.bill(bill).ok_or(Refusal::Missing)?;
         if !amounts.keys().all(|id| current.parts.iter().any(|it| it.member == *id)) {
             return Err(Refusal::Missing);
@@ -115,7 +150,13 @@ impl Group {
     }
 
     /// Validates a new cash record.
-    fn draft(&self, from: String, to: String, minor: u64, bill: Option<String>) -> Result<Settlement, Refusal> {
+    fn draft(
+        &self,
+        from: String,
+        to: String,
+        minor: u64,
+        bill: Option<String>,
+    ) -> Result<Settlement, Refusal> {
         let people = people(&self.document);
         let parties @ [payer, payee] = [position(&people, &from), position(&people, &to)];
         let has_target = bill.as_ref().map_or(payee.is_some(), |id| self.document.has_bill(id));
@@ -126,14 +167,27 @@ impl Group {
             return Err(Refusal::Empty);
         }
         let mut seen = BTreeMap::new();
-        for earlier in self.document.settlements().into_iter().filter(|it| it.parties(&people) == parties) {
+        for earlier in
+            self.document.settlements().into_iter().filter(|it| it.parties(&people) == parties)
+        {
             let count = earlier.seen.get(&earlier.by).map_or(1, |it| it.saturating_add(1));
             let known = seen.entry(earlier.by).or_insert(0);
             *known = count.max(*known);
         }
         Ok(Settlement {
-            id: self.fresh_id(), from, to, minor, is_cash: true, bill, at: self.now,
-            stamp: self.document.stamp(), by: hex(&self.me()), seen, revision: 0, state: State::Paid, is_separate: false,
+            id: self.fresh_id(),
+            from,
+            to,
+            minor,
+            is_cash: true,
+            bill,
+            at: self.now,
+            stamp: self.document.stamp(),
+            by: hex(&self.me()),
+            seen,
+            revision: 0,
+            state: State::Paid,
+            is_separate: false,
         })
     }
 
@@ -152,7 +206,11 @@ impl Group {
         }
         let is_progress = (known.minor, known.is_live()) == (report.minor, report.is_live());
         let record = Settlement { minor: report.minor, ..known.revised(report.state) };
-        if is_progress { self.write((vec![record.row()], Vec::new())) } else { self.commit_settlement(kind, &record) }
+        if is_progress {
+            self.write((vec![record.row()], Vec::new()))
+        } else {
+            self.commit_settlement(kind, &record)
+        }
     }
 
     fn clear(&mut self) -> Result<(), Refusal> {
@@ -165,12 +223,14 @@ impl Group {
         }
         // Bills that are still owed to a shop stay, with the cash paid for them.
         let settled = summary.bills.iter().filter(|it| {
-            !it.payers.is_empty() || it.hold.as_ref().is_some_and(|it| it.state == collection::State::Paid)
+            !it.payers.is_empty()
+                || it.hold.as_ref().is_some_and(|it| it.state == collection::State::Paid)
         });
         let mut erased: Vec<_> = settled.map(|it| format!("b/{}/", it.heading.id)).collect();
         erased.extend(["h/".to_owned(), "r/".to_owned()]);
         erased.extend(self.document.members().iter().map(|it| about(&it.id, "was")));
-        let records = summary.payments.into_iter().map(|it| it.record).filter(|it| !it.to.is_empty());
+        let records =
+            summary.payments.into_iter().map(|it| it.record).filter(|it| !it.to.is_empty());
         let written = records.map(|it| it.revised(State::Cleared).row()).collect();
         self.commit(Kind::Clear, "", (written, erased))
     }

@@ -172,7 +172,9 @@ impl Expense {
     fn overlaps(&self, payments: &[Payment], people: &[Person], open: &Balances) -> bool {
         // A bill's ID starts with its stamp.
         let is_later = |it: &Payment| {
-            it.counts && it.record.bill.is_none() && format!("{:08x}", it.record.stamp) > self.heading.id
+            it.counts
+                && it.record.bill.is_none()
+                && format!("{:08x}", it.record.stamp) > self.heading.id
         };
         let owes_less = |(id, due): (&String, &u64)| {
             !self.payers.contains_key(id)

@@ -96,7 +96,10 @@ impl Document {
     }
 
     /// The concurrent values of a key; the last one wins.
-    pub(crate) fn versions<'a>(&'a self, name: &str) -> impl Iterator<Item = &'a VersionedText> + use<'a> {
+    pub(crate) fn versions<'a>(
+        &'a self,
+        name: &str,
+    ) -> impl Iterator<Item = &'a VersionedText> + use<'a> {
         self.texts.get(name).into_iter().flatten()
     }
 

@@ -111,10 +111,13 @@ impl Group {
                 return self.check_room(&effects).and_then(|()| self.write(effects));
             }
             Edit::Remove(id) => {
-                let member = members.iter().find(|it| hex(&it.id) == id).ok_or(Refusal::Missing)?.id;
+                let member =
+                    members.iter().find(|it| hex(&it.id) == id).ok_or(Refusal::Missing)?.id;
                 let (document, present) = (&self.document, self.document.present());
                 let mut written = vec![(people::about(&member, "gone"), LEFT.to_owned())];
-                written.extend(document.unfixed_bills().flat_map(|it| document.fix_shares(it, &present)));
+                written.extend(
+                    document.unfixed_bills().flat_map(|it| document.fix_shares(it, &present)),
+                );
                 written.extend(self.retain_name(&id, document.name_of(&id)));
                 (Kind::Leave, id, (written, vec![people::about(&member, "name"), DOOR.to_owned()]))
             }
@@ -172,8 +175,12 @@ impl Group {
                 one("to", format!("{} {}", line(&device, NAME_MAX)?, line(&name, NOTE_MAX)?))
             }
             Change::Split(split) if bill.items.iter().any(|it| it.id.starts_with(EXACT)) => {
-                let fields = [("split", split.word().to_owned()), ("sum", sum(bill.heading.minor)?)];
-                Ok((fields.map(|(what, text)| (what.to_owned(), text)).into(), vec![format!("i/{EXACT}")]))
+                let fields =
+                    [("split", split.word().to_owned()), ("sum", sum(bill.heading.minor)?)];
+                Ok((
+                    fields.map(|(what, text)| (what.to_owned(), text)).into(),
+                    vec![format!("i/{EXACT}")],
+                ))
             }
             Change::Split(split) => one("split", split.word().to_owned()),
             Change::Weight(_, weight) if weight > WEIGHT_MAX => Err(Refusal::Large),

@@ -76,7 +76,8 @@ impl Group {
         let parcel = brings.map(|entropy| {
             let mut room = PARCEL_BYTES_MAX - 4;
             let seal = |(message, readers): (Message, Vec<Reader>)| {
-                let sealed = sealing::seal(json!(message).to_string().as_bytes(), &readers, entropy)?;
+                let sealed =
+                    sealing::seal(json!(message).to_string().as_bytes(), &readers, entropy)?;
                 room = room.checked_sub(sealed.len() + 4)?;
                 Some(sealed)
             };
@@ -107,7 +108,9 @@ impl Group {
     fn rows(&self, prefix: &str) -> Vec<(String, String)> {
         self.document
             .under(prefix)
-            .filter_map(|(key, versions)| Some((format!("{prefix}{key}"), versions.last()?.text.clone())))
+            .filter_map(|(key, versions)| {
+                Some((format!("{prefix}{key}"), versions.last()?.text.clone()))
+            })
             .collect()
     }
 
@@ -115,7 +118,8 @@ impl Group {
         let mut settlements = self.document.settlements();
         settlements.retain(|it| it.involves(former));
         let events = self.rows("h/").into_iter().filter(|(_, text)| {
-            Event::parse(text).is_some_and(|event| settlements.iter().any(|it| it.id == event.subject))
+            Event::parse(text)
+                .is_some_and(|event| settlements.iter().any(|it| it.id == event.subject))
         });
         let reminders = self.rows("r/").into_iter().filter(|it| it.0.contains(&former.member.id));
         let code = self.rows(&about(&self.me(), "code"));
@@ -123,12 +127,20 @@ impl Group {
         Message { statement: None, settlements, rows }
     }
 
-    fn message_with_statement(&self, former: &Person, people: &[Person], summary: &Summary) -> Message {
+    fn message_with_statement(
+        &self,
+        former: &Person,
+        people: &[Person],
+        summary: &Summary,
+    ) -> Message {
         let (mut message, mut balances) = (self.message(former), Balances::zero(people));
         let payments = deduplicate(message.settlements.clone(), people);
         let made = payments.iter().filter(|it| it.counts).map(|it| &it.record);
-        let open = summary.transfers.iter().filter(|it| former.has_id(&it.from) || former.has_id(&it.to));
-        let all = made.map(|it| (&it.from, &it.to, it.minor)).chain(open.map(|it| (&it.from, &it.to, it.minor)));
+        let open =
+            summary.transfers.iter().filter(|it| former.has_id(&it.from) || former.has_id(&it.to));
+        let all = made
+            .map(|it| (&it.from, &it.to, it.minor))
+            .chain(open.map(|it| (&it.from, &it.to, it.minor)));
         for (from, to, minor) in all {
             let reversed = [position(people, to), position(people, from)];
             balances.pay(reversed, minor);
@@ -150,7 +162,11 @@ impl Group {
     }
 
     /// Like [`Group::hear`], for the channel between members and former members.
-    pub(crate) fn hear_former(&mut self, answer: &Answer, cursor: &mut Cursor) -> Result<SyncOutcome, Refusal> {
+    pub(crate) fn hear_former(
+        &mut self,
+        answer: &Answer,
+        cursor: &mut Cursor,
+    ) -> Result<SyncOutcome, Refusal> {
         let is_ours = |it: &&Parcel| it.label.group == self.channel() && it.is_sound();
         let Some(parcel) = answer.parcel.as_ref().filter(is_ours) else {
             return Ok(SyncOutcome { is_more: false, brings: answer.wants });
@@ -172,7 +188,8 @@ impl Group {
         let plain = sealed.iter().find_map(|it| sealing::open(it, &readers).ok())?;
         let mut message: Message = serde_json::from_slice(&plain).ok()?;
         message.settlements.retain(|it| {
-            it.is_valid() && document.settlement(&it.id).map(|it| it.precedence()) < Some(it.precedence())
+            it.is_valid()
+                && document.settlement(&it.id).map(|it| it.precedence()) < Some(it.precedence())
         });
         match (message.statement.take(), sender.is_gone) {
             (Some(statement), false) => {
@@ -180,10 +197,14 @@ impl Group {
                     return None;
                 }
                 message.rows.extend(message.settlements.iter().map(Settlement::row));
-                message.rows.insert(format!("statement/{}", hex(&self.me())), json!(statement).to_string());
+                message
+                    .rows
+                    .insert(format!("statement/{}", hex(&self.me())), json!(statement).to_string());
                 Some(message.rows.into_iter().collect())
             }
-            (None, true) if !self.is_former() && !document.is_full() => self.rows_of_former(&hex(&sender.id), message),
+            (None, true) if !self.is_former() && !document.is_full() => {
+                self.rows_of_former(&hex(&sender.id), message)
+            }
             _ => None,
         }
     }
@@ -195,20 +216,30 @@ impl Group {
         let former = &people[position(&people, id)?];
         message.settlements.retain(|new| {
             let is_allowed = document.settlement(&new.id).map_or(new.by == id, |old| {
-                old.is_live() && (&old.from, &old.to, old.is_cash) == (&new.from, &new.to, new.is_cash)
+                old.is_live()
+                    && (&old.from, &old.to, old.is_cash) == (&new.from, &new.to, new.is_cash)
             });
             is_allowed && new.involves(former) && new.state != State::Cleared
         });
         message.rows.retain(|key, text| match key.split('/').collect::<Vec<_>>()[..] {
             ["h", _] => {
-                let is_accepted = |event: Event| message.settlements.iter().any(|it| it.id == event.subject);
+                let is_accepted =
+                    |event: Event| message.settlements.iter().any(|it| it.id == event.subject);
                 document.text(key).is_empty() && Event::parse(text).is_some_and(is_accepted)
             }
-            ["r", debtor, creditor] => creditor == id && position(&people, debtor).is_some() && document.text(key) < text.as_str(),
+            ["r", debtor, creditor] => {
+                creditor == id
+                    && position(&people, debtor).is_some()
+                    && document.text(key) < text.as_str()
+            }
             ["m", member, "code"] => member == id,
             _ => false,
         });
         let rows = message.settlements.iter().map(Settlement::row).chain(message.rows);
-        Some(rows.filter(|(key, text)| key.len() + text.len() <= ROW_BYTES_MAX).take(ROWS_MAX).collect())
+        Some(
+            rows.filter(|(key, text)| key.len() + text.len() <= ROW_BYTES_MAX)
+                .take(ROWS_MAX)
+                .collect(),
+        )
     }
 }

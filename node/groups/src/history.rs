@@ -104,7 +104,10 @@ impl Group {
     }
 
     fn digest(&self, id: &str, json: &str) -> Hash {
-        Hash(blake3::derive_key("hundi 2026 group event", &codec::encode(&(self.kept.id, id, json))))
+        Hash(blake3::derive_key(
+            "hundi 2026 group event",
+            &codec::encode(&(self.kept.id, id, json)),
+        ))
     }
 
     /// Returns the document row of a signed event.
@@ -117,8 +120,10 @@ impl Group {
     fn verified(&self, id: &str, members: &[Member]) -> Option<Event> {
         let text = self.document.text(&format!("h/{id}"));
         let ((signature, json), event) = (text.split_once(' ')?, Event::parse(text)?);
-        let signature = borsh::from_slice(&BASE64URL_NOPAD.decode(signature.as_bytes()).ok()?).ok()?;
-        let author = members.iter().find(|it| hex(&it.id) == event.by && it.sender.id() == it.id)?;
+        let signature =
+            borsh::from_slice(&BASE64URL_NOPAD.decode(signature.as_bytes()).ok()?).ok()?;
+        let author =
+            members.iter().find(|it| hex(&it.id) == event.by && it.sender.id() == it.id)?;
         sign::verify(&author.sender.key, &self.digest(id, json), &signature).ok()?;
         Some(event)
     }
@@ -138,7 +143,12 @@ impl Group {
     }
 
     /// Writes one edit and its event.
-    pub(crate) fn commit(&mut self, kind: Kind, subject: &str, (mut written, erased): EditEffects) -> Result<(), Refusal> {
+    pub(crate) fn commit(
+        &mut self,
+        kind: Kind,
+        subject: &str,
+        (mut written, erased): EditEffects,
+    ) -> Result<(), Refusal> {
         let (prefix, before) = (format!("b/{subject}/"), self.document.fields(subject));
         let mut after = before.clone();
         for start in erased.iter().filter_map(|it| it.strip_prefix(&prefix)) {
@@ -155,7 +165,11 @@ impl Group {
         self.write((written, erased))
     }
 
-    pub(crate) fn commit_settlement(&mut self, kind: Kind, record: &Settlement) -> Result<(), Refusal> {
+    pub(crate) fn commit_settlement(
+        &mut self,
+        kind: Kind,
+        record: &Settlement,
+    ) -> Result<(), Refusal> {
         if !record.is_valid() {
             return Err(Refusal::Large);
         }
@@ -186,27 +200,34 @@ impl Group {
         let document = &self.document;
         let key = |field: &str| format!("b/{subject}/{field}");
         let is_editable = || {
-            document.has_bill(subject) && !document.collection(subject).is_some_and(|it| it.is_running())
+            document.has_bill(subject)
+                && !document.collection(subject).is_some_and(|it| it.is_running())
         };
-        let is_current = |(field, [_, new]): (&String, &[String; 2])| document.text(&key(field)) == new;
+        let is_current =
+            |(field, [_, new]): (&String, &[String; 2])| document.text(&key(field)) == new;
         let revert = || {
             let rows = changes.iter().filter(|it| is_current(*it));
-            let (erased, written): (Vec<_>, Vec<_>) =
-                rows.map(|(field, [old, _])| (key(field), old.clone())).partition(|it| it.1.is_empty());
+            let (erased, written): (Vec<_>, Vec<_>) = rows
+                .map(|(field, [old, _])| (key(field), old.clone()))
+                .partition(|it| it.1.is_empty());
             (written, erased.into_iter().map(|it| it.0).collect())
         };
         let toggle = |from, to| {
-            let record = document.settlement(subject).filter(|it| it.is_cash && it.state == from)?;
+            let record =
+                document.settlement(subject).filter(|it| it.is_cash && it.state == from)?;
             Some((vec![record.revised(to).row()], Vec::new()))
         };
         match kind {
-            Kind::Add | Kind::Restore if is_editable() => Some((Kind::Delete, (Vec::new(), vec![key("")]))),
+            Kind::Add | Kind::Restore if is_editable() => {
+                Some((Kind::Delete, (Vec::new(), vec![key("")])))
+            }
             Kind::Delete if !document.has_bill(subject) => Some((Kind::Restore, revert())),
             Kind::Edit | Kind::Undo if !changes.is_empty() && is_editable() => {
                 changes.iter().all(is_current).then(|| (Kind::Undo, revert()))
             }
             Kind::Rename => {
-                let [old, _] = changes.get("name").filter(|[_, new]| document.text("name") == new)?;
+                let [old, _] =
+                    changes.get("name").filter(|[_, new]| document.text("name") == new)?;
                 Some((Kind::Rename, (vec![("name".to_owned(), old.clone())], Vec::new())))
             }
             Kind::Cash => Some((Kind::Cancel, toggle(State::Paid, State::Void)?)),

@@ -66,7 +66,9 @@ impl Document {
         let weights = format!("b/{bill}/w/");
         people(self)
             .iter()
-            .filter(|it| it.ids.iter().any(|id| among.contains(id)) && it.said(self, &weights).is_empty())
+            .filter(|it| {
+                it.ids.iter().any(|id| among.contains(id)) && it.said(self, &weights).is_empty()
+            })
             .map(|it| (format!("{weights}{}", it.member.id), "1".to_owned()))
             .chain([(format!("b/{bill}/asked"), FIXED.to_owned())])
             .collect()
@@ -76,7 +78,12 @@ impl Document {
 impl Group {
     /// Completes a merge. `before` is this phone's previous document, and `theirs` the present
     /// members in the sender's.
-    pub(crate) fn repair(&mut self, before: &Document, theirs: &BTreeSet<String>, sender: &MemberId) -> Result<(), Refusal> {
+    pub(crate) fn repair(
+        &mut self,
+        before: &Document,
+        theirs: &BTreeSet<String>,
+        sender: &MemberId,
+    ) -> Result<(), Refusal> {
         let (document, ours, present) = (&self.document, before.present(), self.document.present());
         let mut written = Vec::new();
         for bill in document.unfixed_bills() {
@@ -92,7 +99,8 @@ impl Group {
             self.write((written, Vec::new()))?;
         }
         let nameless = ours.difference(&present).filter(|id| self.document.name_of(id).is_empty());
-        let names: Vec<_> = nameless.filter_map(|id| self.retain_name(id, before.name_of(id))).collect();
+        let names: Vec<_> =
+            nameless.filter_map(|id| self.retain_name(id, before.name_of(id))).collect();
         if names.is_empty() { Ok(()) } else { self.write((names, Vec::new())) }
     }
 
@@ -114,7 +122,8 @@ impl Group {
                 (_, false) => Kind::Delete,
                 _ => Kind::Edit,
             };
-            let mut event = self.event(kind, bill).comparing(&before.fields(bill), &document.fields(bill));
+            let mut event =
+                self.event(kind, bill).comparing(&before.fields(bill), &document.fields(bill));
             let version = |field: &str| document.versions(&format!("b/{bill}/{field}")).last();
             event.changes.retain(|field, [_, new]| {
                 let mut logged = arrived.iter().filter(|it| it.subject == bill);
@@ -125,8 +134,12 @@ impl Group {
                 event.kind = Kind::Collect;
             }
             // An erasure leaves no stamp: any member with new edits may have made it.
-            let mut stamps: BTreeSet<_> =
-                event.changes.keys().filter_map(|it| version(it)).map(|it| (it.stamp, it.by)).collect();
+            let mut stamps: BTreeSet<_> = event
+                .changes
+                .keys()
+                .filter_map(|it| version(it))
+                .map(|it| (it.stamp, it.by))
+                .collect();
             if stamps.is_empty() {
                 stamps.extend(authors.iter().map(|(id, stamp)| (*stamp, *id)));
             }

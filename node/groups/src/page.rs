@@ -52,9 +52,14 @@ enum CallKind {
     /// The bytes are a board's answer.
     Hear,
     /// `Ask` on the channel for former members.
-    AskFormer { brings: bool, cursor: Cursor },
+    AskFormer {
+        brings: bool,
+        cursor: Cursor,
+    },
     /// `Hear` on that channel. Returns no bytes if nothing changed.
-    HearFormer { cursor: Cursor },
+    HearFormer {
+        cursor: Cursor,
+    },
 }
 
 /// The group that a page works on.
@@ -82,9 +87,12 @@ impl Page {
         };
         let (what, now_ms, entropy, bytes) = read().ok_or(Refusal::Unreadable)?;
         let stored = |group: &Group| (json!(hex(&group.kept.id)), group.save());
-        let board_answer = || codec::decode(bytes, MESSAGE_BYTES_MAX).map_err(|_| Refusal::Unreadable);
+        let board_answer =
+            || codec::decode(bytes, MESSAGE_BYTES_MAX).map_err(|_| Refusal::Unreadable);
         let stamp = self.0.as_ref().map(|it| it.document.stamp());
-        let changed = |group: &Group| if Some(group.document.stamp()) == stamp { Vec::new() } else { group.save() };
+        let changed = |group: &Group| {
+            if Some(group.document.stamp()) == stamp { Vec::new() } else { group.save() }
+        };
         if let Some(group) = &mut self.0 {
             group.now = u32::try_from(now_ms / 1_000).unwrap_or(0);
         }

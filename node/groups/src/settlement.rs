@@ -105,9 +105,9 @@ pub(crate) fn deduplicate(mut records: Vec<Settlement>, people: &[Person]) -> Ve
             .filter(|it| it.parties(people) == record.parties(people))
             .filter(|it| record.bill.is_none() || it.bill.is_none() || it.bill == record.bill)
             .collect();
-        let is_copy = rivals
-            .iter()
-            .any(|it| it.minor == record.minor && absorbed.insert((it.id.clone(), record.by.clone())));
+        let is_copy = rivals.iter().any(|it| {
+            it.minor == record.minor && absorbed.insert((it.id.clone(), record.by.clone()))
+        });
         let is_suspect = !rivals.is_empty();
         payments.push(Payment { counts: record.is_live() && !is_copy, is_suspect, record });
     }

@@ -133,7 +133,8 @@ impl Group {
     /// The group, with a line for each bill.
     pub fn view(&self) -> View {
         let (document, waiting) = (&self.document, self.kept.waiting.as_ref());
-        let mut bills: Vec<Heading> = document.bill_ids().filter_map(|id| heading(document, id)).collect();
+        let mut bills: Vec<Heading> =
+            document.bill_ids().filter_map(|id| heading(document, id)).collect();
         bills.reverse();
         View {
             id: hex(&self.kept.id),
@@ -284,7 +285,8 @@ fn disputes(document: &Document, bill: &str) -> Vec<Dispute> {
         let texts = written.iter().rev().filter(|it| said.insert(&it.text));
         let texts: Vec<Text> =
             texts.map(|it| Text { by: hex(&it.by), text: it.text.clone() }).collect();
-        (texts.len() > 1 && what != "asked" && !what.starts_with("hold/")).then(|| Dispute { what: what.to_owned(), texts })
+        (texts.len() > 1 && what != "asked" && !what.starts_with("hold/"))
+            .then(|| Dispute { what: what.to_owned(), texts })
     };
     document.under(&format!("b/{bill}/")).filter_map(dispute).collect()
 }

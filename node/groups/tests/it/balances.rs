@@ -82,7 +82,9 @@ fn cash_reduces_a_collection_and_only_a_paid_collection_counts() {
     asha.act(json!({ "cash": { "from": r, "to": a, "minor": 300, "bill": bill } }));
     assert_eq!(asha.summary()["bills"][0]["due"], json!({ a: 300, m: 300 }));
     let shares = json!([{ "from": "1-Meena", "amount_minor": 300, "has_declined": false }]);
-    for (attempt, state, owed, transfers) in [(0, "open", 300, 0), (0, "expired", 300, 1), (1, "paid", 0, 0), (1, "open", 0, 0)] {
+    for (attempt, state, owed, transfers) in
+        [(0, "open", 300, 0), (0, "expired", 300, 1), (1, "paid", 0, 0), (1, "open", 0, 0)]
+    {
         let hold = json!({ "attempt": attempt, "state": state, "to_device": "1-Asha", "shares": shares, "expires": 0 });
         asha.act(json!({ "hold": { "bill": bill, "hold": hold } }));
         assert_eq!(asha.balances(), [owed, 0, -owed]);
@@ -122,7 +124,10 @@ fn a_former_member_sees_and_settles_their_own_debt_only() {
         all[0].act(json!({ "remind": m }));
         sync(&mut all, &mut board);
         let hers = all[2].summary();
-        assert_eq!(hers["transfers"], json!([{ "from": m, "to": a, "minor": 300, "reminded_at": 7 }]));
+        assert_eq!(
+            hers["transfers"],
+            json!([{ "from": m, "to": a, "minor": 300, "reminded_at": 7 }])
+        );
         assert_eq!(list(&hers["statement"]).len(), 1);
         assert_eq!(all[1].summary()["accounts"][2]["name"], "Meena");
         for (recorder, minor, rest) in [(2, 100, -200), (0, 200, 0)] {

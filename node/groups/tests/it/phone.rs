@@ -37,10 +37,12 @@ impl Phone {
     }
 
     pub(crate) fn call(&mut self, what: Value, bytes: &[u8]) -> (Value, Vec<u8>) {
-        let json = json!({ "entropy": HEXLOWER.encode(&entropy()), "now_ms": 7_000, "what": what }).to_string();
+        let json = json!({ "entropy": HEXLOWER.encode(&entropy()), "now_ms": 7_000, "what": what })
+            .to_string();
         let length = u32::try_from(json.len()).unwrap().to_le_bytes();
         let reply = self.page.call(&[&length[..], json.as_bytes(), bytes].concat());
-        let (json, bytes) = reply[8..].split_at(u32::from_le_bytes(reply[4..8].try_into().unwrap()) as usize);
+        let (json, bytes) =
+            reply[8..].split_at(u32::from_le_bytes(reply[4..8].try_into().unwrap()) as usize);
         (serde_json::from_slice(json).unwrap(), bytes.to_vec())
     }
 
@@ -81,7 +83,8 @@ impl Phone {
             let is_done = (0..50).any(|_| {
                 let (_, question) = self.call(json!({ ask: last }), &[]);
                 let Ok(answer) = board.answer(&Question::decode(&question).unwrap(), 0);
-                let hear = if ask == "ask" { json!("hear") } else { json!({ "hear_former": last }) };
+                let hear =
+                    if ask == "ask" { json!("hear") } else { json!({ "hear_former": last }) };
                 last = self.call(hear, &codec::encode(&answer)).0["answer"].clone();
                 last["is_more"] == false && last["brings"] == false
             });

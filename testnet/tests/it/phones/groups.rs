@@ -67,7 +67,7 @@ fn add_bill(phone: &Window<'_>, title: &str, sum: &str) {
     phone.write("input[name=title]", title).unwrap();
     phone.write("input[name=sum]", sum).unwrap();
     phone.press("Split it").unwrap();
-    phone.sees("Who gets the money").unwrap();
+    phone.sees("Who paid").unwrap();
 }
 
 /// Selects what a field has, types over it, and presses the keyboard's key.
@@ -114,7 +114,7 @@ fn five_share_a_dinner_two_edit_without_a_network_and_one_says_no() {
     let has_module = "return caches.match('/page/groups/groups.wasm').then(Boolean)";
     assert_eq!(asha.run(has_module).unwrap(), false, "a wallet does not grow by groups");
     open_groups(asha);
-    seen(asha, "Share a bill, and pay it once", "groups-none");
+    seen(asha, "Share bills, and settle up once", "groups-none");
     let link = begin(asha);
     [ravi, meena, kiran, dev].into_iter().for_each(|phone| join(phone, &link));
     seen(asha, "Dev", "groups-people");
@@ -303,7 +303,7 @@ fn who_was_long_away_or_has_an_older_page_catches_up_and_who_was_removed_does_no
     paste(asha, sale.as_str().unwrap());
     asha.sees("for one payment by one person").unwrap();
     asha.press("Back").unwrap();
-    asha.sees("Who gets the money").unwrap();
+    asha.sees("Who paid").unwrap();
     meena.sees("The others go on without you").unwrap();
 
     // His page is the older one, and has its groups.
@@ -325,7 +325,52 @@ fn who_was_long_away_or_has_an_older_page_catches_up_and_who_was_removed_does_no
     ravi.run("scrollTo(0, document.body.scrollHeight)").unwrap();
     ravi.press("Leave").unwrap();
     asha.sees("Only you so far").unwrap();
-    let kept =
-        "return import('/page/groups/store.js').then((it) => it.all()).then((all) => all.length)";
-    ravi.until(|| Ok(ravi.run(kept)? == 0), "nothing is kept").unwrap();
+    ["No longer a member", "You owe"].into_iter().for_each(|it| ravi.sees(it).unwrap());
+}
+
+#[test]
+#[ignore = "browser: needs chromium, page, axe"]
+fn a_debt_is_settled_offline_online_and_in_cash_across_reloads_and_a_removal() {
+    let (bank, driver, judge) = (Counter::open().unwrap(), Driver::start().unwrap(), Judge::new());
+    let [(asha, _), (ravi, ravis)] = &phones(&bank, &driver, ["Asha", "Ravi"]);
+    let press = |phone: &Window<'_>, buttons: &[&str]| {
+        buttons.iter().for_each(|it| phone.press(it).unwrap());
+    };
+    open_groups(asha);
+    join(ravi, &begin(asha));
+    asha.sees("Ravi").unwrap();
+    asha.press("To the bills").unwrap();
+    add_bill(asha, "Hotel", "900");
+    press(asha, &["Done", "Settle up", "Remind"]);
+    judge.look(asha, "groups-settle");
+    let has_code = "return import('/page/groups/store.js').then((it) => it.snapshots())
+        .then(([{ summary }]) => Boolean(summary.accounts[0].code && summary.transfers[0]?.reminded_at))";
+    ravi.until(|| Ok(ravi.run(has_code)? == true), "Asha's code and reminder").unwrap();
+    ravi.run("location.reload()").unwrap();
+    ravi.sees("Asha reminds you to pay ₹450").unwrap();
+
+    let pay = |way: &str, sum: &str| {
+        open_groups(ravi);
+        press(ravi, &["Friday", "Settle up", "Pay now"]);
+        ravi.sees(way).unwrap();
+        retype(ravi, "sum", sum);
+        ravi.press(&format!("Pay ₹{sum}")).unwrap();
+    };
+    ravis.close();
+    pay("No network", "100");
+    ravi.sees("Not paid yet").unwrap();
+    ravi.press("Done").unwrap();
+    open_groups(ravi);
+    ravi.sees("₹350").unwrap();
+    ravis.reopen();
+    asha.sees("owes ₹350").unwrap();
+
+    press(asha, &["Back", "2 people", "Remove Ravi", "To the bills", "Settle up"]);
+    pay("Paid from your account", "300");
+    asha.sees("owes ₹50").unwrap();
+    press(asha, &["Paid in cash", "Record it"]);
+    open_groups(ravi);
+    ravi.press("Friday").unwrap();
+    [asha, ravi].into_iter().for_each(|it| it.sees("Settled up").unwrap());
+    has(ravi, "₹4,600");
 }
