@@ -28,6 +28,7 @@ pub mod invitations;
 pub mod journal;
 pub mod kill_switches;
 pub mod limits;
+pub(crate) mod mandates;
 pub mod passkeys;
 pub mod payments;
 pub mod risk;

@@ -63,6 +63,13 @@ impl Zone {
         self.zoned(at).hour().unsigned_abs()
     }
 
+    /// Returns the local weekday (0 is Monday) and the minutes after local midnight.
+    pub(crate) fn weekday_and_minute(&self, at: u64) -> (u8, u16) {
+        let local = self.zoned(at);
+        let [hour, minute] = [local.hour(), local.minute()].map(|it| u16::from(it.unsigned_abs()));
+        (local.weekday().to_monday_zero_offset().unsigned_abs(), hour * 60 + minute)
+    }
+
     /// Formats a timestamp as local time, such as `14:05`.
     pub(crate) fn time(&self, at: u64) -> String {
         self.zoned(at).strftime("%H:%M").to_string()

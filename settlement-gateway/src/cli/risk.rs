@@ -53,7 +53,7 @@ pub(crate) enum RiskCommand {
     },
     /// Backtest a rule on the last 30 days without enabling it.
     Try(RuleArgs),
-    /// Set a shop's location for the payer-distance fraud rule.
+    /// Set a shop's location for the payer-distance fraud rule and spending policies.
     Place {
         /// The shop's account.
         #[arg(value_parser = pasted::parse::<CustomerId>)]
@@ -61,6 +61,14 @@ pub(crate) enum RiskCommand {
         /// Latitude and longitude, as in 12.9716,77.5946; or `none`.
         #[arg(required = true, num_args = 1..=4, allow_hyphen_values = true)]
         place: Vec<String>,
+    },
+    /// Show or set a shop's merchant category, which spending policies check.
+    Category {
+        /// The shop's account.
+        #[arg(value_parser = pasted::parse::<CustomerId>)]
+        account: CustomerId,
+        /// A four-digit ISO 18245 code, a group such as `education`, or `none`.
+        mcc: Option<String>,
     },
     /// List open reviews: held payments, disputes and flags.
     Reviews {
@@ -168,6 +176,17 @@ pub(super) fn execute(client: &Client, command: RiskCommand) -> Result<Report, F
                 format!("place  {}\n", risk.place.as_deref().unwrap_or("none")),
                 &risk,
             ))
+        }
+        RiskCommand::Category { account, mcc } => {
+            let path = format!("/v1/accounts/{account}/category");
+            let shop: serde_json::Value = match mcc {
+                Some(mcc) => {
+                    client.post(&path, &json!({ "mcc": (mcc != "none").then_some(mcc) }))?
+                }
+                None => client.get(&path)?,
+            };
+            let [mcc, group] = ["mcc", "category"].map(|it| shop[it].as_str().unwrap_or("none"));
+            Ok(Report::answered(format!("code   {mcc}\ngroup  {group}\n"), &shop))
         }
         RiskCommand::Reviews { account } => reviews::list(client, account),
         RiskCommand::Dispute(args) => reviews::open_review(client, "dispute", args),

@@ -162,7 +162,7 @@ fn document_held_response(operation: OperationBuilder) -> OperationBuilder {
     let Some(RefOr::T(mut done)) = operation.responses.responses.get("200").cloned() else {
         return operation.into();
     };
-    "Held for review.".clone_into(&mut done.description);
+    "Held for review, or awaiting approval.".clone_into(&mut done.description);
     OperationBuilder::from(operation).response("202", done)
 }
 

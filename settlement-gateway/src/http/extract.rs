@@ -13,9 +13,18 @@ use hundi_node::api::object::Object;
 use serde::de::DeserializeOwned;
 use std::time::Duration;
 
+#[derive(serde::Serialize)]
+struct ProblemBody {
+    #[serde(flatten)]
+    problem: crate::dto::Problem,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    params: Option<Box<serde_json::Value>>,
+}
+
 impl IntoResponse for Problem {
     fn into_response(self) -> Response {
-        let mut response = (self.status, Json(self.to_dto())).into_response();
+        let body = ProblemBody { problem: self.to_dto(), params: self.params };
+        let mut response = (self.status, Json(body)).into_response();
         let kind = HeaderValue::from_static("application/problem+json");
         response.headers_mut().insert(header::CONTENT_TYPE, kind);
         if let Some(wait) = self.retry_after {

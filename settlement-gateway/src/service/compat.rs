@@ -72,6 +72,8 @@ impl AppAccount {
         let most = match check_offline_eligible(app, me, account).await {
             Err(error) if error.is_server_error() => return Err(error),
             Err(_) => 0,
+            // Legacy apps cannot enforce a minor's policy offline.
+            Ok(()) if me.restrictions.guardianship.is_some() => 0,
             Ok(()) => me
                 .payment_max()
                 .map(|it| kyc_limits::to_minor_units(it, currency))
@@ -269,7 +271,15 @@ pub(crate) fn check_credited(paid: &Payment) -> Result<(), Problem> {
 /// Whether a rejection is temporary, so that the app should retry the same request.
 pub(crate) fn is_retryable(refused: &Problem) -> bool {
     let of_bank = ["not-yet", "stopped", "switched-off", "too-many"];
-    let of_payer = ["paused", "new-customer", "guardian-day", "guardian-stopped"];
+    let of_payer = [
+        "paused",
+        "new-customer",
+        "guardian-day",
+        "guardian-stopped",
+        "policy-day-cap",
+        "policy-hours",
+        "policy-suspended",
+    ];
     refused.is_server_error() || of_bank.iter().chain(&of_payer).any(|it| refused.has_code(it))
 }
 

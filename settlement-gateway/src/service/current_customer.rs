@@ -9,6 +9,7 @@ use crate::dto::guardians::Guardian;
 use crate::dto::integrations::Key;
 use crate::storage::db::holders::{self, Holder};
 use crate::storage::db::kill_switches::DEVICE_TIER;
+use crate::storage::db::mandate_log::Spend;
 use crate::storage::db::{Database, guardians, notes};
 use crate::storage::journal::{AccountRow, StoreError};
 use blake3::Hash;
@@ -108,6 +109,11 @@ impl Customer {
         Some(PasskeyUser { user_key: who, login, name: name.clone() })
     }
 
+    /// Returns who is paying: this customer, or the delegate who acts for them.
+    pub(crate) fn actor(&self) -> &Self {
+        self.restrictions.delegate.as_ref().map_or(self, |(_, delegate)| delegate)
+    }
+
     /// Returns the IDs of all the customer's accounts, including closed ones.
     pub(crate) fn all_accounts(&self) -> Vec<CustomerId> {
         self.accounts.iter().chain(&self.closed).map(|(account, _)| *account).collect()
@@ -197,6 +203,14 @@ pub(crate) struct PaymentRestrictions {
     /// The time at which a new customer's waiting period ends and payments are allowed.
     pub(crate) pays_from: Option<u64>,
     pub(crate) guardian: Option<Guardian>,
+    /// For a minor, the ID of the guardian's mandate.
+    pub(crate) guardianship: Option<[u8; 16]>,
+    /// While a delegate pays from this customer's account: the delegation's ID, and the delegate.
+    pub(crate) delegate: Option<([u8; 16], CurrentCustomer)>,
+    /// Whether a refusal that can be waived will become a request for approval.
+    pub(crate) requests_approval: bool,
+    /// The approval under which the current payment is made.
+    pub(crate) approved: Option<Spend>,
 }
 
 impl PaymentRestrictions {
@@ -210,6 +224,6 @@ impl PaymentRestrictions {
             }
             None => None,
         };
-        Ok(Self { pays_from, guardian })
+        Ok(Self { pays_from, guardian, ..Self::default() })
     }
 }

@@ -15,6 +15,7 @@ use hundi_ledger::money::{AmountError, Currency};
 use hundi_node::api::window::StaleCursor;
 use hundi_node::daemon::Stopped;
 use hundi_node::money::in_major_units;
+use serde_json::Value;
 use std::time::Duration;
 
 /// An API error with an HTTP status, a message and an optional machine-readable code.
@@ -25,6 +26,8 @@ pub(crate) struct Problem {
     code: Option<&'static str>,
     missing: Vec<&'static str>,
     rules: Box<[&'static str]>,
+    /// Values from which a client can build its own message for `code`.
+    pub(crate) params: Option<Box<Value>>,
     /// The delay for the `Retry-After` header.
     pub(crate) retry_after: Option<Duration>,
 }
@@ -37,6 +40,7 @@ impl Problem {
             code: None,
             missing: Vec::new(),
             rules: Box::default(),
+            params: None,
             retry_after: None,
         }
     }
@@ -59,6 +63,15 @@ impl Problem {
     /// Lists the risk rules that the payment triggered.
     pub(crate) fn with_rules(self, rules: Box<[&'static str]>) -> Self {
         Self { rules, ..self }
+    }
+
+    pub(crate) fn with_params(self, params: Value) -> Self {
+        Self { params: Some(params.into()), ..self }
+    }
+
+    /// Keeps only the status and code, and replaces the message.
+    pub(crate) fn redacted(self, detail: impl ToString) -> Self {
+        Self { code: self.code, ..Self::new(self.status, detail) }
     }
 
     /// Reformats the amounts in the message in major units of `currency`.

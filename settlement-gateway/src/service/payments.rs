@@ -8,7 +8,7 @@ pub(crate) mod kyc_limits;
 pub(crate) mod list;
 mod online_history;
 pub(crate) mod pay;
-mod payees;
+pub(crate) mod payees;
 pub(crate) mod payment_codes;
 pub(crate) mod refunds;
 pub(crate) mod requests;

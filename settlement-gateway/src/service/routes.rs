@@ -12,6 +12,7 @@ use super::customers::{
     merge, profile, search,
 };
 use super::events::{feed, webhooks};
+use super::mandates;
 use super::offline::{
     clearing, double_spends, exposure, grants, imports, integrity, limits, settlement_status,
     villages,
@@ -74,6 +75,7 @@ pub(crate) static ADMIN_COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
                 kyc_onboarding::commands(),
                 search::commands(),
                 eligibility::commands(),
+                mandates::staff::commands(),
             ],
         ),
         ("Approvals", vec![change_requests::commands()]),
@@ -114,12 +116,14 @@ pub(crate) static CUSTOMER_COMMANDS: LazyLock<Vec<Command<CurrentCustomer>>> =
                 vec![
                     contacts::commands(),
                     pay::commands(),
+                    mandates::pay::commands(),
                     refunds::commands(),
                     requests::commands(),
                     split_bills::commands(),
                     sweep_rules::commands(),
                 ],
             ),
+            ("Delegates and minors", vec![mandates::commands()]),
             ("Vouchers", vec![customer_issued::commands()]),
             ("Events", vec![feed::commands(), webhooks::commands(AccessLevel::OwnerOrApiKey)]),
         ])

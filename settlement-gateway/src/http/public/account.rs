@@ -6,7 +6,6 @@
 
 use super::{PublicListener, PublicState};
 use crate::dto::kill_switches::Switch;
-use crate::dto::payments::Payments;
 use crate::dto::risk::LimitResponse;
 use crate::dto::vouchers::ClaimResponses;
 use crate::service::accounts::trial_balance::available_balance;
@@ -19,6 +18,7 @@ use crate::service::offline::{integrity, limits};
 use crate::service::payments::activity::{MovementSnapshot, list_movements};
 use crate::service::payments::contacts::CONTACTS_MAX;
 use crate::service::payments::{list, payment_codes, requests};
+use crate::service::policy::via::{self, LabelledPayments};
 use crate::service::posting::kill_switches;
 use crate::service::vouchers::redeem;
 use crate::service::{parse, risk, validate};
@@ -118,7 +118,7 @@ pub(super) async fn authenticate_upload(
 pub(super) async fn account(
     State(public): PublicState,
     Body(signed_query): Body<SignedQuery>,
-) -> Result<Json<Account>, Problem> {
+) -> Result<Json<Value>, Problem> {
     let (author, customer) = authenticate_device(&public, &signed_query).await?;
     account_response(&public, author, customer).await
 }
@@ -127,11 +127,12 @@ pub(super) async fn account(
 pub(super) async fn payments(
     State(public): PublicState,
     Body(signed_query): Body<SignedQuery>,
-) -> Result<Json<Payments>, Problem> {
+) -> Result<Json<LabelledPayments>, Problem> {
     let (_, customer) = authenticate_device(&public, &signed_query).await?;
     let wanted = query(signed_query.about.unwrap_or_default().as_bytes())?;
     let currency = load_account(&public, customer).await?.currency;
-    list::list_for_owner(&public.app, (customer, currency), wanted).await.map(Json)
+    let page = list::list_for_owner(&public.app, (customer, currency), wanted).await?;
+    via::label(&public.app, page).await.map(Json)
 }
 
 /// Lists the pending payment requests addressed to the account.
@@ -198,7 +199,7 @@ async fn load_account(
 pub(super) async fn report_lost(
     State(public): PublicState,
     Body(signed_query): Body<SignedQuery>,
-) -> Result<Json<Account>, Problem> {
+) -> Result<Json<Value>, Problem> {
     let (author, customer) = authenticate_device(&public, &signed_query).await?;
     let about = signed_query.about.as_deref().unwrap_or_default();
     let lost: AuthorId = parse(about, "author")?;
@@ -299,7 +300,7 @@ async fn account_response(
     public: &PublicListener,
     author: AuthorId,
     customer: CustomerId,
-) -> Result<Json<Account>, Problem> {
+) -> Result<Json<Value>, Problem> {
     let app = &public.app;
     let row = load_account(public, customer).await?;
     let currency = row.currency;
@@ -322,7 +323,7 @@ async fn account_response(
             .filter(|kind| !kind.is_empty());
     }
     let devices = devices.into_iter().map(|(_, device)| device).collect();
-    let lines = list_movements(app, known).await?;
+    let (lines, labels) = list_movements(app, known).await?;
     let (name, currency) = (row.name, currency.code());
     let account = customer.to_string();
     let known = app.with_db(move |db| {
@@ -337,7 +338,7 @@ async fn account_response(
     let off = off.chain(paused.map(|_| ("paused".to_owned(), String::new()))).collect();
     let pace = public.wallet_sockets.connected().div_ceil(FULL_RATE_WALLETS_MAX).max(1);
     let asks_place = risk::needs_location(app, None).await?;
-    Ok(Json(Account {
+    let mut response = serde_json::to_value(Account {
         account,
         name,
         currency,
@@ -348,5 +349,10 @@ async fn account_response(
         off,
         pace,
         asks_place,
-    }))
+    })
+    .map_err(Problem::internal)?;
+    for (index, via) in labels.iter().enumerate().filter(|(_, via)| via.is_some()) {
+        response["lines"][index]["via"] = json!(via);
+    }
+    Ok(Json(response))
 }

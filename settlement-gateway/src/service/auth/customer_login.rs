@@ -9,7 +9,7 @@ use crate::service::current_customer::{
 use crate::service::error::Problem;
 use crate::service::validate::email;
 use crate::storage::db::holders::{self, Holder, Phone, State as HolderState};
-use crate::storage::db::{Database, customer_details, logins, notes};
+use crate::storage::db::{Database, customer_details, logins, mandates, notes};
 use crate::storage::journal::{AccountRow, StoreError};
 use blake3::Hash;
 use hundi_journal::account::CustomerId;
@@ -120,7 +120,7 @@ pub(crate) fn load_customer(
     key: String,
     now: u64,
 ) -> Result<Option<Customer>, StoreError> {
-    let (holder, customers, bounds) = if let Some(id) = parse_user_key(&key, "holder:") {
+    let (holder, customers, mut bounds) = if let Some(id) = parse_user_key(&key, "holder:") {
         let holder = holders::find(db, &id.0)?;
         let Some(holder) = holder.filter(|it| it.state == HolderState::Active) else {
             return Ok(None);
@@ -133,6 +133,9 @@ pub(crate) fn load_customer(
     } else {
         return Ok(None);
     };
+    if let Some(account) = customers.first() {
+        bounds.guardianship = mandates::guardianship(db, account)?.map(|it| it.id);
+    }
     let accounts = load_open_accounts(db, customers.clone())?;
     let is_open = |customer: &CustomerId| accounts.iter().any(|(open, _)| open == customer);
     let mut closed = Vec::new();

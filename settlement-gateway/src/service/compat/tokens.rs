@@ -391,7 +391,8 @@ async fn pay_token(
         app_account.cover.reserved().min(app_account.spare() + token.reported.unwrap_or(0));
     let keep = app_account.owed().saturating_sub(token.reported.unwrap_or(0));
     let mut has_arrived = Ok(());
-    if minor <= covered && !is_by_payer {
+    // A minor's token predates the guardianship, so its funds have not passed the policy.
+    if minor <= covered && !is_by_payer && payer.restrictions.guardianship.is_none() {
         // Pay straight from the token reserve. Its funds passed the KYC limits and risk rules when
         // they were reserved, so those checks are not repeated.
         app_account.cover.release(app, token.id, (minor, keep), Some(to)).await?;

@@ -1,11 +1,11 @@
 //! Account balances and payment history in the customer API.
 
-use crate::dto::payments::Payments;
 use crate::service::Service;
 use crate::service::command::{find, read};
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
 use crate::service::payments::list::{PaymentFilter, list_for_owner};
+use crate::service::policy::via::{self, LabelledPayments};
 use crate::storage::journal::AccountRow;
 use hundi_api::counter::{Account, Accounts};
 use hundi_journal::account::CustomerId;
@@ -25,9 +25,9 @@ async fn list(Call { app, by: me, .. }: Call) -> Result<Accounts, Problem> {
 async fn payments(
     Call { app, by: me, at, .. }: Call,
     requested: PaymentFilter,
-) -> Result<Payments, Problem> {
+) -> Result<LabelledPayments, Problem> {
     let (account, row) = me.account(Some(&at))?;
-    list_for_owner(&app, (*account, row.currency), requested).await
+    via::label(&app, list_for_owner(&app, (*account, row.currency), requested).await?).await
 }
 
 /// Builds the customer-facing view of accounts and their balances.

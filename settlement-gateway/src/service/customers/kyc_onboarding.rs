@@ -14,6 +14,7 @@ use crate::service::accounts::manage::find_open;
 use crate::service::auth::staff_login::{LINK_SECONDS, revoke_links};
 use crate::service::command::{Call, Command, act, change, find as search};
 use crate::service::error::Problem;
+use crate::service::policy::changes::suspend_delegations;
 use crate::service::safety::recovery_records::{self, Access, Fact};
 use crate::service::vouchers::cover;
 use crate::service::{Service, parse, random, secret, validate};
@@ -321,6 +322,7 @@ async fn revoke(Call { app, at: id, .. }: Call) -> Result<HolderResponse, Proble
     // spendable again when the customer gets a new login.
     for account in app.with_db(move |db| holders::accounts_of(db, &holder.id)).await? {
         cover::revoke_tokens(&app, account).await?;
+        suspend_delegations(&app, account).await?;
     }
     let login = holder.clone();
     let ended = app.with_db_at(move |db, now| {

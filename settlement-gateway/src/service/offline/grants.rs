@@ -15,6 +15,7 @@ use crate::service::auth::staff_login::revoke_owner_sessions;
 use crate::service::command::{Call, Command, change, read};
 use crate::service::error::Problem;
 use crate::service::offline::{integrity, limits};
+use crate::service::policy::changes::suspend_delegations;
 use crate::service::risk::auto_limits;
 use crate::service::{Service, amount, parse, parse_author};
 use crate::storage::db::guardians;
@@ -206,6 +207,11 @@ pub(crate) async fn freeze_lost(
 /// freeze time.
 async fn revoke_access(app: &Service, author: PublicKey, but: Option<Hash>) -> Result<(), Problem> {
     revoke_owner_sessions(app, author, but).await?;
+    if let Some(owner) =
+        app.bank.ask(move |bank| Some(bank.authors().get(&author)?.customer)).await?
+    {
+        suspend_delegations(app, owner).await?;
+    }
     app.with_db_at(move |db, now| if_migrated(devices::stop(db, &author, now))).await
 }
 

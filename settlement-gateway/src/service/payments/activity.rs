@@ -5,8 +5,10 @@
 //! postings are omitted.
 
 use super::payment_codes;
+use crate::dto::mandates::Via;
 use crate::service::Service;
 use crate::service::error::Problem;
+use crate::service::policy::via;
 use crate::storage::db::holds;
 use hundi_api::people::Line;
 use hundi_journal::account::CustomerId;
@@ -31,7 +33,8 @@ const PHONES_MAX: usize = 8;
 #[derive(Clone, Copy)]
 enum MovementCounterparty {
     Device(AuthorId),
-    Account(CustomerId),
+    /// The account and the payment's reference.
+    Account(CustomerId, [u8; 16]),
 }
 
 /// A snapshot for reading an account's debits and credits, so that slow storage reads do not block
@@ -90,7 +93,10 @@ impl MovementSnapshot {
                 kind => kind,
             };
             let OperationKind::Transfer { from, to } = kind else { return None };
-            Some(MovementCounterparty::Account(if from == customer { to } else { from }))
+            Some(MovementCounterparty::Account(
+                if from == customer { to } else { from },
+                *reference,
+            ))
         };
         let own = statement.filter(|line| line.currency == currency);
         let moved = own.filter_map(|moved| {
@@ -136,11 +142,11 @@ impl MovementSnapshot {
 }
 
 /// Lists an account's movements, newest first. Online counterparties are always named; offline ones
-/// only if they have chosen to show their name.
+/// only if they have chosen to show their name. Also returns each line's delegate, if any.
 pub(crate) async fn list_movements(
     app: &Service,
     snapshot: MovementSnapshot,
-) -> Result<Vec<Line>, Problem> {
+) -> Result<(Vec<Line>, Vec<Option<Via>>), Problem> {
     let reader = snapshot.customer;
     let lines = app.with_journal(move |journal| {
         let lines = snapshot.lines();
@@ -167,7 +173,7 @@ pub(crate) async fn list_movements(
                     line.counterparty = Some(author.to_string());
                     Some(author).filter(|it| it.bank == own).and_then(|it| customers.get(&it.key))
                 }
-                Some(MovementCounterparty::Account(customer)) => Some(&*customer),
+                Some(MovementCounterparty::Account(customer, _)) => Some(&*customer),
                 None => None,
             };
             let Some(customer) = customer else { continue };
@@ -178,5 +184,10 @@ pub(crate) async fn list_movements(
         }
         Ok(lines)
     });
-    Ok(named.await?.into_iter().map(|(line, _)| line).collect())
+    let with_reference = |(line, other)| match other {
+        Some(MovementCounterparty::Account(_, reference)) => (line, Some(reference)),
+        _ => (line, None),
+    };
+    let (lines, references) = named.await?.into_iter().map(with_reference).unzip();
+    Ok((lines, via::find(app, references).await?))
 }

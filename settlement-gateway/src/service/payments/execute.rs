@@ -1,5 +1,5 @@
-//! Payment execution. [`transfer`] turns a customer's payment into an [`Instruction`], applies KYC
-//! limits and risk rules, and posts it.
+//! Payment execution. [`transfer`] turns a customer's payment into an [`Instruction`], applies
+//! spending policies, KYC limits and risk rules, and posts it.
 //!
 //! Payments are idempotent: the journal posts each payment ID (reference) once. If a check fails
 //! but the ID is already posted, the request is a retry and gets the original payment.
@@ -10,8 +10,10 @@ use crate::base::payment_id::PaymentId;
 use crate::service::Service;
 use crate::service::current_customer::{Customer, find_open_account};
 use crate::service::error::Problem;
+use crate::service::policy::enforce;
 use crate::service::posting::instruction::Instruction;
 use crate::service::posting::lookup;
+use crate::service::posting::post::CheckedInstruction;
 use crate::service::posting::transfer::{Transfer, insufficient_funds, key_used, posting_error};
 use crate::service::risk::fraud_screening::screen;
 use hundi_api::counter::Payment;
@@ -58,12 +60,27 @@ async fn check_and_post(
     me: &Customer,
     paid: &Transfer,
 ) -> Result<Option<u64>, Problem> {
-    let Transfer { id: PaymentId(reference), currency, ref memo, .. } = *paid;
     // A retry must not change the original payment's memo.
-    if memo.is_some() && lookup::find_posted(app, reference).await?.is_some() {
+    if paid.memo.is_some() && lookup::find_posted(app, paid.id.0).await?.is_some() {
         return Ok(None);
     }
     let mut checked = Instruction::payment(me, paid).check(app).await?;
+    let Some(permit) = enforce::admit(app, me, paid).await? else { return Ok(None) };
+    checked.0.records = permit.records();
+    let posted = screen_and_post(app, me, paid, checked).await;
+    if !posted.as_ref().is_err_and(Problem::is_server_error) {
+        permit.finish(app, posted.is_ok()).await?;
+    }
+    posted
+}
+
+async fn screen_and_post(
+    app: &Service,
+    me: &Customer,
+    paid: &Transfer,
+    mut checked: CheckedInstruction,
+) -> Result<Option<u64>, Problem> {
+    let Transfer { id: PaymentId(reference), currency, .. } = *paid;
     kyc_limits::check(app, me, paid).await?;
     let passed = match screen(app, me, paid).await {
         Err(refused) if !refused.is_server_error() => {

@@ -4,7 +4,8 @@
 
 use super::online_history;
 use crate::base::payment_id::PaymentId;
-use crate::dto::guardians::Guardian;
+use crate::base::policy::{Policy, Refusal};
+use crate::dto::guardians::{Allowance, Guardian};
 use crate::dto::kill_switches::PaymentFeature;
 use crate::service::Service;
 use crate::service::current_customer::Customer;
@@ -128,6 +129,33 @@ pub(crate) fn guardian_payment_max(me: &Customer, currency: Currency) -> Option<
         .map(|it| to_minor_units(it, currency))
 }
 
+fn allowance_policy(allowance: &Allowance, currency: Currency) -> Policy {
+    let [payment_max_minor, day_max_minor] = [allowance.payment_max, allowance.day_max]
+        .map(|it| it.map(|major| to_minor_units(major, currency)));
+    Policy { payment_max_minor, day_max_minor, ..Policy::default() }
+}
+
+/// Checks one payment against the guardian's allowance, as if it were the first of the day.
+pub(crate) fn check_allowance(
+    me: &Customer,
+    minor: u64,
+    currency: Currency,
+) -> Result<(), Problem> {
+    let Some(guardian @ Guardian { name, allowance }) = &me.restrictions.guardian else {
+        return Ok(());
+    };
+    check_guardian_allows(guardian)?;
+    let policy = allowance_policy(allowance, currency);
+    policy.check_caps(minor, 0).map_err(|refusal| match refusal {
+        Refusal::PaymentCap { limit_minor } => {
+            let limit = show(limit_minor, currency);
+            let detail = format!("your limit is {limit} per payment: ask your guardian, {name}");
+            limit_error("guardian-payment", detail)
+        }
+        _ => daily_limit_error(name, policy.day_max_minor.unwrap_or_default(), currency),
+    })
+}
+
 fn check_guardian_allows(Guardian { name, allowance }: &Guardian) -> Result<(), Problem> {
     if allowance.is_stopped {
         let detail = format!("your guardian {name} has stopped your payments: contact them");
@@ -163,7 +191,7 @@ async fn apply_guardian_limits(
     me: &Customer,
     paid: &Transfer,
 ) -> Result<(), Problem> {
-    let (Some(holder), Some(guardian @ Guardian { name, allowance })) =
+    let (Some(holder), Some(Guardian { name, allowance })) =
         (&me.holder, &me.restrictions.guardian)
     else {
         return Ok(());
@@ -174,19 +202,16 @@ async fn apply_guardian_limits(
         // today's spending limit again.
         return Ok(());
     }
-    check_guardian_allows(guardian)?;
-    let minor = |major: u32| to_minor_units(major, currency);
-    if let Some(limit) = allowance.payment_max.map(minor).filter(|limit| amount.minor() > *limit) {
-        let limit = show(limit, currency);
-        let detail = format!("your limit is {limit} per payment: ask your guardian, {name}");
-        return Err(limit_error("guardian-payment", detail));
-    }
+    check_allowance(me, amount.minor(), currency)?;
     let read_balance = move |bank: &Bank| bank.books().balance(Account::Customer(from), currency);
     if paid.recalled.is_empty() && i128::from(amount.minor()) > app.bank.ask(read_balance).await? {
         // Reject early, so that an unfunded payment does not use up the daily limit.
         return Err(insufficient_funds());
     }
-    let (limit, today) = (allowance.day_max.map(minor), app.state.config.zone.day(app.clock.now()));
+    let (limit, today) = (
+        allowance_policy(allowance, currency).day_max_minor,
+        app.state.config.zone.day(app.clock.now()),
+    );
     // The database may not have counted payments made today before the daily limit was set, so read
     // them from the journal.
     let earlier = match limit {
@@ -201,10 +226,14 @@ async fn apply_guardian_limits(
     if app.with_db(counted).await? {
         return Ok(());
     }
-    let limit = show(limit.unwrap_or_default(), currency);
+    Err(daily_limit_error(name, limit.unwrap_or_default(), currency))
+}
+
+fn daily_limit_error(name: &str, limit: u64, currency: Currency) -> Problem {
+    let limit = show(limit, currency);
     let detail =
         format!("this payment would exceed your daily limit of {limit}: ask your guardian, {name}");
-    Err(limit_error("guardian-day", detail))
+    limit_error("guardian-day", detail)
 }
 
 /// Removes a payment from the guardian's daily total after the risk rules or the journal rejected

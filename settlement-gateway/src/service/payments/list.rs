@@ -9,6 +9,7 @@ use crate::service::accounts::manage::find;
 use crate::service::command::{Call, Command, find as search};
 use crate::service::error::Problem;
 use crate::service::offline::settlement_status::standing_name;
+use crate::service::policy::via::{self, LabelledPayments};
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::Bank;
 use hundi_journal::payments::Payment;
@@ -62,9 +63,9 @@ impl PaymentFilter {
 async fn list(
     Call { app, at: account, .. }: Call,
     wanted: PaymentFilter,
-) -> Result<Payments, Problem> {
+) -> Result<LabelledPayments, Problem> {
     let (customer, row) = find(&app, &account).await?;
-    load_page(&app, (customer, row.currency), wanted).await
+    via::label(&app, load_page(&app, (customer, row.currency), wanted).await?).await
 }
 
 /// Lists payments for the account's owner. For offline payments, hides the counterparty's account,

@@ -1,19 +1,18 @@
-//! Online payment endpoints of the customer API: look up a payee, pay, and read a payment.
+//! Online payments: look up a payee, pay, and read a payment. The routes of the last two are in
+//! `mandates::pay`.
 
 use super::execute::{self, transfer};
 use super::{payees, payment_codes};
 use crate::base::payment_id::PaymentId;
 use crate::service::accounts::cash_slips;
-use crate::service::command::{change, read};
-use crate::service::current_customer::AccessLevel::Authenticated;
+use crate::service::command::read;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
-use crate::service::idempotency::IdempotencyScope;
 use crate::service::posting::lookup;
 use crate::service::posting::transfer::{ScreeningOptions, Target, Transfer};
 use crate::service::risk::held_payments::HOLD_SECONDS_MAX;
 use crate::service::{Service, parse, risk};
-use crate::storage::db::notes;
+use crate::storage::db::{mandates, notes};
 use crate::storage::journal::AccountRow;
 use data_encoding::HEXLOWER_PERMISSIVE;
 use hundi_api::counter::{Pay, Payee, Payment, PaymentReviewState};
@@ -22,14 +21,7 @@ use hundi_ledger::money::{Amount, Currency};
 use hundi_node::money::parse_currency;
 
 pub(crate) fn commands() -> Vec<Command> {
-    vec![
-        read("/v1/payees/{who}", "Look up a payee", look_up_payee),
-        change(Authenticated, "/v1/payments", "Make a payment", pay)
-            .idempotent(IdempotencyScope::Payment)
-            .payment_attempt()
-            .pending_if(is_held),
-        read("/v1/payments/{id}", "Get a payment", show),
-    ]
+    vec![read("/v1/payees/{who}", "Look up a payee", look_up_payee)]
 }
 
 async fn look_up_payee(Call { app, by: me, at: payee_text, .. }: Call) -> Result<Payee, Problem> {
@@ -72,25 +64,30 @@ pub(crate) async fn is_shop(app: &Service, customer: CustomerId) -> Result<bool,
     Ok(app.with_db(move |db| notes::shop_verified_at(db, &customer)).await?.is_some())
 }
 
-async fn pay(call: Call, body: Pay) -> Result<Payment, Problem> {
-    let (key, Call { app, by: me, .. }) = (call.reference_or(None)?, call);
-    let paid = submit_payment(&app, &me, key, &body).await;
+/// Makes a payment, at most once per idempotency `key`.
+pub(crate) async fn pay(
+    app: &Service,
+    me: &Customer,
+    key: [u8; 16],
+    body: &Pay,
+) -> Result<Payment, Problem> {
+    let paid = submit_payment(app, me, key, body).await;
     if paid.is_err()
-        && let Some(before) = find_original(&app, &me, key, &body).await?
+        && let Some(before) = find_original(app, me, key, body).await?
     {
-        return check_review_state(before, &body);
+        return check_review_state(before, body);
     }
     if paid.as_ref().is_err_and(|why| why.has_code("funds") || why.has_code("no-payee")) {
         // These failures let a caller test whether an account exists without paying anything, so
         // they count towards the rate limit on payee look-ups.
         app.cache.check_lookup_rate(&me.key)?;
     }
-    check_review_state(paid?, &body)
+    check_review_state(paid?, body)
 }
 
 /// Succeeds only if the payee has the money, or if the payment is held for review and the request
 /// allowed that with `may_wait`.
-fn check_review_state(paid: Payment, asked: &Pay) -> Result<Payment, Problem> {
+pub(crate) fn check_review_state(paid: Payment, asked: &Pay) -> Result<Payment, Problem> {
     let (code, detail) = match paid.review.as_ref().map(|it| it.state) {
         None | Some(PaymentReviewState::Released) => return Ok(paid),
         Some(PaymentReviewState::Held) if asked.may_wait => return Ok(paid),
@@ -109,7 +106,7 @@ fn check_review_state(paid: Payment, asked: &Pay) -> Result<Payment, Problem> {
     Err(Problem::conflict(detail).with_code(code))
 }
 
-fn is_held(answer: &[u8]) -> bool {
+pub(crate) fn is_held(answer: &[u8]) -> bool {
     serde_json::from_slice::<Payment>(answer)
         .is_ok_and(|it| it.review.is_some_and(|it| it.state == PaymentReviewState::Held))
 }
@@ -117,7 +114,7 @@ fn is_held(answer: &[u8]) -> bool {
 /// Finds the payment that an earlier attempt of this request posted, so that a retry succeeds even
 /// if accounts or limits have changed since. The payee is compared only if it can still be
 /// resolved.
-async fn find_original(
+pub(crate) async fn find_original(
     app: &Service,
     me: &Customer,
     key: [u8; 16],
@@ -141,7 +138,7 @@ async fn find_original(
             None => was_first(),
         };
         let currency = parse_currency(&before.currency).map_err(Problem::conflict)?;
-        let is_payee = match payees::resolve_payee(app, me, &body.to, &[currency]).await {
+        let is_payee = match payees::resolve_payee(app, me.actor(), &body.to, &[currency]).await {
             Ok(found) => found.account.0.to_string() == before.to,
             Err(gone) if gone.is_not_found() => true,
             Err(error) => return Err(error),
@@ -164,7 +161,7 @@ async fn submit_payment(
     body: &Pay,
 ) -> Result<Payment, Problem> {
     let (from, row) = me.account(body.from.as_deref())?;
-    let resolved_payee = payees::resolve_payee(app, me, &body.to, &[row.currency]).await?;
+    let resolved_payee = payees::resolve_payee(app, me.actor(), &body.to, &[row.currency]).await?;
     let amount = Amount::new(body.amount_minor)?;
     if amount.is_zero() {
         return Err(Problem::input("the amount must be greater than zero").with_code("amount"));
@@ -241,7 +238,7 @@ pub(crate) fn owns_account(me: &Customer, account: &str) -> bool {
     me.accounts.iter().chain(&me.closed).any(|(own, _)| own.to_string() == account)
 }
 
-/// Reads a payment, provided that the customer is its payer or payee.
+/// Reads a payment, provided that the customer is its payer, its payee or the delegate who made it.
 pub(crate) async fn read_own_payment(
     app: &Service,
     me: &Customer,
@@ -255,9 +252,9 @@ pub(crate) async fn read_own_payment(
     if owns_account(me, &paid.from) || owns_account(me, &paid.to) && has_arrived {
         return Ok((paid, reference));
     }
+    let delegation = app.with_db(move |db| mandates::delegation_of(db, &reference.0)).await?;
+    if delegation.is_some_and(|it| me.all_accounts().contains(&CustomerId(it.spender))) {
+        return Ok((paid, reference));
+    }
     Err(Problem::not_found("there is no such payment").with_code("no-payment"))
-}
-
-async fn show(Call { app, by: me, at: id, .. }: Call) -> Result<Payment, Problem> {
-    read_own_payment(&app, &me, &id).await.map(|(paid, _)| paid)
 }

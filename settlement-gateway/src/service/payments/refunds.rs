@@ -12,6 +12,7 @@ use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
 use crate::service::idempotency::IdempotencyScope;
+use crate::service::policy::enforce;
 use crate::service::posting::instruction::Instruction;
 use crate::service::posting::lookup;
 use crate::service::posting::transfer::{key_used, posting_error};
@@ -125,6 +126,7 @@ async fn post(app: &Service, me: &Customer, paid: &Payment, refund: Refund) -> R
             Problem::conflict("this payment is already fully refunded").with_code("returned")
         );
     }
+    enforce::check_refund(app, me, refund.key, (ends[1], refund.amount.minor())).await?;
     let Err(error) = Instruction::refund(me, refund, ends).post(app).await? else { return Ok(()) };
     Err(match error {
         AskBankError::Refused(HandleError::Operate(OperateError::Funds(_))) => {

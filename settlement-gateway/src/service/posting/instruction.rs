@@ -28,6 +28,8 @@ pub(crate) struct Instruction {
     /// Records signed by the payer's phone that return unspent offline funds to the account. They
     /// are applied first, in the same commit, so that the payment can use that money.
     pub(crate) recalled: Vec<Vec<u8>>,
+    /// Recovery records that are appended in the same commit, unless the journal rejects `input`.
+    pub(crate) records: Vec<Input>,
     /// The memo's database key and text.
     pub(crate) memo: Option<([u8; 16], String)>,
     pub(crate) slip: Option<String>,
@@ -53,6 +55,7 @@ impl Instruction {
             switches: None,
             payee: None,
             recalled: Vec::new(),
+            records: Vec::new(),
             memo: None,
             slip: None,
         }

@@ -76,7 +76,7 @@ impl CheckedInstruction {
     /// Posts the instruction to the journal. Stores its memo and cash slip in the database first,
     /// so that the posting never appears without them, and deletes them if the journal rejects it.
     pub(crate) async fn post(self, app: &Service) -> Result<PostResult, Problem> {
-        let Instruction { input, reference, recalled, memo, slip, .. } = self.0;
+        let Instruction { input, reference, recalled, records, memo, slip, .. } = self.0;
         let (memo_key, has_notes) =
             (memo.as_ref().map(|(key, _)| *key), memo.is_some() || slip.is_some());
         if has_notes {
@@ -87,7 +87,8 @@ impl CheckedInstruction {
             app.with_db(store).await?;
         }
         let first = (!recalled.is_empty()).then_some(Input::Submit { items: recalled });
-        let done = app.bank.handle(first.into_iter().chain([input]).collect()).await;
+        let index = usize::from(first.is_some());
+        let done = app.bank.handle(first.into_iter().chain([input]).chain(records).collect()).await;
         // A rejected retry must not delete the memo and cash slip number of the original posting.
         if has_notes
             && matches!(&done, Err(AskBankError::Refused(_)))
@@ -99,7 +100,8 @@ impl CheckedInstruction {
             };
             app.with_db(delete).await?;
         }
-        let event = done.map(|mut all| all.pop().and_then(|it| it.events.into_iter().next()));
+        let event =
+            done.map(|all| all.into_iter().nth(index).and_then(|it| it.events.into_iter().next()));
         if matches!(&event, Ok(Some(event)) if event.change.is_projected()) {
             projection::catch_up(app).await?;
         }

@@ -16,6 +16,7 @@ use crate::dto::staff::Role;
 use crate::service::error::Problem;
 use crate::service::{Service, random};
 use crate::storage::db::compat::Token;
+use crate::storage::db::mandate_log;
 use crate::storage::db::payments::RefundKey;
 use crate::storage::db::projection::{OUTBOX, VERSIONS, set_version_stmts};
 use crate::storage::db::revocations::Credential;
@@ -134,6 +135,13 @@ pub(crate) enum Fact {
     SheetCancelled {
         reference: Id,
     },
+    /// A change to a delegation or a minor's guardianship, or a payment under one.
+    Mandate(mandate_log::Entry),
+    /// A shop's merchant category code.
+    Category {
+        account: CustomerId,
+        mcc: Option<u16>,
+    },
 }
 
 /// The assignment of an account to a customer login.
@@ -177,6 +185,8 @@ impl Fact {
             Self::Access { account, .. } => ("access", account.0.to_vec()),
             Self::Tier { holder, .. } => ("tier", holder.to_vec()),
             Self::Shop { account, .. } => ("shop", account.0.to_vec()),
+            Self::Category { account, .. } => ("category", account.0.to_vec()),
+            Self::Mandate(entry) => (entry.change.setting()?, entry.mandate.to_vec()),
             Self::Guardian { ward, .. } => ("guardian", ward.to_vec()),
             Self::Allowance { ward, guardian, .. } => ("allowance", [*ward, *guardian].concat()),
             Self::Closed { .. }
@@ -198,6 +208,9 @@ impl Fact {
     /// Returns whether the record changes permissions. Such records invalidate cached logins, and
     /// take effect even if the journal is full.
     pub(crate) fn changes_access(&self) -> bool {
+        if let Self::Mandate(entry) = self {
+            return entry.change.spend().is_none();
+        }
         !matches!(
             self,
             Self::Till(_)

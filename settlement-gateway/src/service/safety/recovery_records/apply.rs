@@ -6,8 +6,8 @@ use crate::storage::db::guardians::{self, Link};
 use crate::storage::db::rows::SqlStatement;
 use crate::storage::db::vouchers::cancel_stmt;
 use crate::storage::db::{
-    Database, compat, customer_details, erase, holders, kill_switches, notes, revocations, staff,
-    tills,
+    Database, compat, customer_details, erase, holders, kill_switches, mandates, notes,
+    revocations, staff, tills,
 };
 use crate::storage::journal::StoreError;
 use hundi_journal::account::CustomerId;
@@ -21,6 +21,7 @@ impl Fact {
             Self::SecretRetired { .. }
                 | Self::Login { .. }
                 | Self::Access { .. }
+                | Self::Mandate(_)
                 | Self::Till(_)
                 | Self::TillExplained { .. }
                 | Self::TokenSpent { .. }
@@ -62,6 +63,8 @@ impl Fact {
                     allowance: allowance.clone(),
                 })]
             }
+            Self::Mandate(ref entry) => mandates::apply_stmts(db, entry)?,
+            Self::Category { account, mcc } => mandates::category_stmts(&account, mcc)?,
             Self::Till(ref till) => till.statements(db)?,
             Self::TillExplained { till, deed: request, at, change_minor } => {
                 let by = CountAdjustment { at, deed: request.to_string(), change_minor };

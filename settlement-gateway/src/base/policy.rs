@@ -1,0 +1,211 @@
+//! The spending policy engine for delegates, minors and guardians' allowances. It is pure: the
+//! caller supplies the time, the payee's attributes and the day's total.
+//!
+//! Policies are stored in the journal, so their fields must not be changed or reordered.
+
+use super::merchant_category::{Category, Group};
+use borsh::{BorshDeserialize, BorshSerialize};
+use hundi_risk::place::Place;
+use serde::{Deserialize, Serialize};
+
+/// Restrictions on payments. The default allows everything.
+#[derive(
+    Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
+)]
+pub(crate) struct Policy {
+    pub(crate) payment_max_minor: Option<u64>,
+    pub(crate) day_max_minor: Option<u64>,
+    /// The amount that may be set aside for offline payments.
+    pub(crate) offline_max_minor: u64,
+    pub(crate) allow_payees: Vec<[u8; 16]>,
+    pub(crate) deny_payees: Vec<[u8; 16]>,
+    pub(crate) allow_categories: Vec<Category>,
+    pub(crate) deny_categories: Vec<Category>,
+    /// The periods in which payments are allowed. Empty means always.
+    pub(crate) hours: Vec<Window>,
+    pub(crate) area: Option<Area>,
+}
+
+/// A weekly period, in minutes after local midnight. If `to <= from`, it ends on the next day.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
+)]
+pub(crate) struct Window {
+    /// The weekdays on which it starts. Bit 0 is Monday.
+    pub(crate) days: u8,
+    pub(crate) from: u16,
+    pub(crate) to: u16,
+}
+
+/// A circle on the map. Its centre is in hundredths of a degree (about 1 km), which is too coarse
+/// to put a home address in the journal.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
+)]
+pub(crate) struct Area {
+    pub(crate) latitude: i16,
+    pub(crate) longitude: i16,
+    pub(crate) radius_km: u16,
+}
+
+/// A payment to be checked.
+#[derive(Clone, Debug)]
+pub(crate) struct Attempt {
+    pub(crate) minor: u64,
+    pub(crate) spent_today_minor: u64,
+    /// The local weekday, where 0 is Monday.
+    pub(crate) weekday: u8,
+    /// Minutes after local midnight.
+    pub(crate) minute: u16,
+    pub(crate) is_underage: bool,
+    /// `None` for a bearer instrument, which can be spent anywhere at any time.
+    pub(crate) payee: Option<Payee>,
+}
+
+/// The bank's own records of a payee. Nothing here comes from the payer.
+#[derive(Clone, Debug)]
+pub(crate) struct Payee {
+    pub(crate) account: [u8; 16],
+    /// All accounts of the same person. Denying one denies them all.
+    pub(crate) related: Vec<[u8; 16]>,
+    pub(crate) mcc: Option<u16>,
+    pub(crate) place: Option<Place>,
+}
+
+/// The reason why a payment is not allowed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Refusal {
+    Inactive,
+    Suspended,
+    Currency,
+    Bearer,
+    AgeRestricted,
+    PayeeDenied,
+    CategoryDenied(Category),
+    PayeeNotAllowed,
+    Area { radius_km: u16 },
+    Hours,
+    PaymentCap { limit_minor: u64 },
+    DayCap { limit_minor: u64, left_minor: u64 },
+}
+
+impl Refusal {
+    /// Returns the stable error code.
+    pub(crate) fn code(self) -> &'static str {
+        match self {
+            Self::Inactive => "policy-inactive",
+            Self::Suspended => "policy-suspended",
+            Self::Currency => "policy-currency",
+            Self::Bearer => "policy-bearer",
+            Self::AgeRestricted => "policy-age-restricted",
+            Self::PayeeDenied => "policy-payee-denied",
+            Self::CategoryDenied(_) => "policy-category-denied",
+            Self::PayeeNotAllowed => "policy-payee-not-allowed",
+            Self::Area { .. } => "policy-area",
+            Self::Hours => "policy-hours",
+            Self::PaymentCap { .. } => "policy-payment-cap",
+            Self::DayCap { .. } => "policy-day-cap",
+        }
+    }
+}
+
+impl Policy {
+    /// Returns the first rule that a payment breaks. Rules that an approval can waive come last, so
+    /// that waiving one never hides a rule that cannot be waived.
+    pub(crate) fn check(&self, attempt: &Attempt) -> Result<(), Refusal> {
+        match &attempt.payee {
+            Some(payee) => {
+                self.check_not_denied(payee, attempt.is_underage)?;
+                self.check_allowed(payee)?;
+            }
+            None if attempt.is_underage || self.restricts_payees() || !self.hours.is_empty() => {
+                return Err(Refusal::Bearer);
+            }
+            None => {}
+        }
+        let is_open = |window: &Window| window.contains(attempt.weekday, attempt.minute);
+        if !self.hours.is_empty() && !self.hours.iter().any(is_open) {
+            return Err(Refusal::Hours);
+        }
+        self.check_caps(attempt.minor, attempt.spent_today_minor)
+    }
+
+    /// Whether any rule depends on who is paid.
+    pub(crate) fn restricts_payees(&self) -> bool {
+        self.has_allow_list()
+            || !self.deny_payees.is_empty()
+            || !self.deny_categories.is_empty()
+            || self.area.is_some()
+    }
+
+    pub(crate) fn check_caps(&self, minor: u64, spent_today_minor: u64) -> Result<(), Refusal> {
+        if let Some(limit_minor) = self.payment_max_minor.filter(|limit| minor > *limit) {
+            return Err(Refusal::PaymentCap { limit_minor });
+        }
+        let Some(limit_minor) = self.day_max_minor else { return Ok(()) };
+        let left_minor = limit_minor.saturating_sub(spent_today_minor);
+        if minor > left_minor { Err(Refusal::DayCap { limit_minor, left_minor }) } else { Ok(()) }
+    }
+
+    pub(crate) fn check_not_denied(&self, payee: &Payee, is_underage: bool) -> Result<(), Refusal> {
+        if is_underage && payee.is_in(Category::Group(Group::AgeRestricted)) {
+            return Err(Refusal::AgeRestricted);
+        }
+        if self.deny_payees.iter().any(|it| *it == payee.account || payee.related.contains(it)) {
+            return Err(Refusal::PayeeDenied);
+        }
+        let denied = self.deny_categories.iter().find(|it| payee.is_in(**it));
+        denied.map_or(Ok(()), |category| Err(Refusal::CategoryDenied(*category)))
+    }
+
+    fn check_allowed(&self, payee: &Payee) -> Result<(), Refusal> {
+        if self.allow_payees.contains(&payee.account) {
+            return Ok(());
+        }
+        if self.has_allow_list() && !self.allow_categories.iter().any(|it| payee.is_in(*it)) {
+            return Err(Refusal::PayeeNotAllowed);
+        }
+        match self.area {
+            Some(area) if !payee.place.is_some_and(|place| area.contains(&place)) => {
+                Err(Refusal::Area { radius_km: area.radius_km })
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn has_allow_list(&self) -> bool {
+        !self.allow_payees.is_empty() || !self.allow_categories.is_empty()
+    }
+}
+
+impl Payee {
+    fn is_in(&self, category: Category) -> bool {
+        self.mcc.is_some_and(|mcc| category.contains(mcc))
+    }
+}
+
+impl Window {
+    pub(crate) fn starts_on(self, weekday: u8) -> bool {
+        self.days & (1 << (weekday % 7)) != 0
+    }
+
+    fn contains(self, weekday: u8, minute: u16) -> bool {
+        let has_started = self.starts_on(weekday) && minute >= self.from;
+        if self.from < self.to {
+            has_started && minute < self.to
+        } else {
+            has_started || self.starts_on(weekday + 6) && minute < self.to
+        }
+    }
+}
+
+impl Area {
+    pub(crate) fn centre(self) -> Place {
+        let [latitude, longitude] = [self.latitude, self.longitude].map(|it| f64::from(it) / 100.0);
+        Place { latitude, longitude }
+    }
+
+    fn contains(self, place: &Place) -> bool {
+        self.centre().kilometres(place) <= f64::from(self.radius_km)
+    }
+}

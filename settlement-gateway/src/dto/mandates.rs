@@ -1,0 +1,199 @@
+//! Mandates (delegations and guardianships of minors), their policies, logs and approvals.
+
+use crate::base::policy::{Policy, Window};
+use borsh::{BorshDeserialize, BorshSerialize};
+use hundi_journal::account::CustomerId;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use utoipa::ToSchema;
+
+/// Whose money is spent: the supervisor's (`delegation`) or the spender's own (`minor`).
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    PartialEq,
+    Eq,
+    Serialize,
+    Deserialize,
+    BorshSerialize,
+    BorshDeserialize,
+    ToSchema,
+)]
+#[serde(rename_all = "snake_case")]
+#[schema(as = MandateKind)]
+pub(crate) enum Kind {
+    Delegation,
+    Minor,
+}
+
+/// The cause of a suspension.
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    PartialEq,
+    Eq,
+    Serialize,
+    Deserialize,
+    BorshSerialize,
+    BorshDeserialize,
+    ToSchema,
+)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Suspension {
+    Supervisor,
+    LostDevice,
+}
+
+/// The caller's side of a mandate: owner or guardian (`supervisor`), delegate or minor (`spender`).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+#[schema(as = MandateRole)]
+pub(crate) enum Role {
+    Supervisor,
+    Spender,
+}
+
+/// A spending policy. Deny lists win. If an allow list is set, the payee must match one of the two.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct SpendingPolicy {
+    /// The cap per payment.
+    pub(crate) payment_max_minor: Option<u64>,
+    /// The cap per day in the bank's time zone.
+    pub(crate) day_max_minor: Option<u64>,
+    /// The amount that may be set aside for offline payments.
+    pub(crate) offline_max_minor: u64,
+    /// Trusted payees, which are exempt from `allow_categories` and `area`.
+    pub(crate) allow_payees: Vec<String>,
+    /// Blocked payees.
+    pub(crate) deny_payees: Vec<String>,
+    /// Allowed category groups or four-digit merchant category codes.
+    pub(crate) allow_categories: Vec<String>,
+    /// Blocked category groups or codes.
+    pub(crate) deny_categories: Vec<String>,
+    /// The periods in which payments are allowed. Empty means always.
+    pub(crate) hours: Vec<PolicyHours>,
+    /// The area in which the payee must be registered.
+    pub(crate) area: Option<PolicyArea>,
+}
+
+/// A weekly period in the bank's time zone.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct PolicyHours {
+    /// The weekdays on which it starts, from 1 (Monday) to 7. Empty means all.
+    #[serde(default)]
+    pub(crate) days: Vec<u16>,
+    /// The start, such as `07:00`.
+    pub(crate) from: String,
+    /// The end, exclusive. If it is not after `from`, it is on the next day.
+    pub(crate) to: String,
+}
+
+/// A circle on the map. Its centre is rounded to 0.01 degrees.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct PolicyArea {
+    pub(crate) latitude: f64,
+    pub(crate) longitude: f64,
+    pub(crate) radius_km: u16,
+}
+
+impl From<&Policy> for SpendingPolicy {
+    fn from(policy: &Policy) -> Self {
+        let accounts =
+            |all: &[[u8; 16]]| all.iter().map(|it| CustomerId(*it).to_string()).collect();
+        let time = |minute: u16| format!("{:02}:{:02}", minute / 60, minute % 60);
+        let hours = |window: &Window| PolicyHours {
+            days: (1..=7_u8).filter(|day| window.starts_on(day - 1)).map(u16::from).collect(),
+            from: time(window.from),
+            to: time(window.to),
+        };
+        Self {
+            payment_max_minor: policy.payment_max_minor,
+            day_max_minor: policy.day_max_minor,
+            offline_max_minor: policy.offline_max_minor,
+            allow_payees: accounts(&policy.allow_payees),
+            deny_payees: accounts(&policy.deny_payees),
+            allow_categories: policy.allow_categories.iter().map(ToString::to_string).collect(),
+            deny_categories: policy.deny_categories.iter().map(ToString::to_string).collect(),
+            hours: policy.hours.iter().map(hours).collect(),
+            area: policy.area.map(|it| PolicyArea {
+                latitude: it.centre().latitude,
+                longitude: it.centre().longitude,
+                radius_km: it.radius_km,
+            }),
+        }
+    }
+}
+
+/// An account and the name on it.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+#[schema(as = MandateParty)]
+pub(crate) struct Party {
+    pub(crate) account: String,
+    pub(crate) name: String,
+}
+
+/// A delegation or a minor's guardianship.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = Mandate)]
+pub(crate) struct MandateResponse {
+    pub(crate) id: String,
+    pub(crate) kind: Kind,
+    pub(crate) role: Role,
+    /// `invited`, `active`, `suspended`, `declined`, `revoked` or `expired`.
+    pub(crate) state: &'static str,
+    pub(crate) suspended_for: Option<Suspension>,
+    pub(crate) supervisor: Party,
+    pub(crate) spender: Party,
+    pub(crate) currency: String,
+    pub(crate) policy: SpendingPolicy,
+    /// The template whose categories and hours the policy has, if any.
+    pub(crate) template: Option<&'static str>,
+    /// The names of the policy's payees, by account.
+    pub(crate) payee_names: BTreeMap<String, String>,
+    pub(crate) spent_today_minor: u64,
+    pub(crate) left_today_minor: Option<u64>,
+    /// Whether the spender's wallet must be unlocked for every payment.
+    pub(crate) lock_required: bool,
+    /// Whether staff set it up, in which case only staff can end it.
+    pub(crate) is_mandatory: bool,
+    pub(crate) created_at: u64,
+}
+
+/// A payment that needs, or needed, the supervisor's consent.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = PaymentApproval)]
+pub(crate) struct ApprovalResponse {
+    pub(crate) id: String,
+    pub(crate) mandate: String,
+    pub(crate) kind: Kind,
+    pub(crate) role: Role,
+    /// `pending`, `approved`, `declined`, `cancelled`, `expired` or `failed`.
+    pub(crate) state: &'static str,
+    pub(crate) supervisor: Party,
+    pub(crate) spender: Party,
+    pub(crate) payee: Party,
+    pub(crate) currency: String,
+    pub(crate) amount_minor: u64,
+    pub(crate) memo: Option<String>,
+    /// The error code of the rule that the payment breaks.
+    pub(crate) reason: String,
+    pub(crate) created_at: u64,
+    pub(crate) expires_at: u64,
+    /// The payment's ID, once it is made.
+    pub(crate) payment: Option<String>,
+    /// The error code with which an approved payment failed.
+    pub(crate) failure: Option<String>,
+}
+
+/// The parties to a delegated payment: "Paid by `owner_name` via `delegate_name`".
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub(crate) struct Via {
+    pub(crate) delegation: String,
+    pub(crate) owner_name: String,
+    pub(crate) delegate_name: String,
+}

@@ -1,0 +1,123 @@
+//! Endpoints for mandates: delegations and guardianships of minors. A supervisor (owner or
+//! guardian) sets a policy for a spender (delegate or minor), which `policy` enforces.
+
+pub(crate) mod approvals;
+pub(crate) mod lifecycle;
+pub(crate) mod log;
+pub(crate) mod pay;
+pub(crate) mod policies;
+pub(crate) mod staff;
+
+use super::Service;
+use super::current_customer::{Command, Customer};
+use super::error::Problem;
+use super::policy::enforce;
+use crate::dto::mandates::{MandateResponse, Role};
+use crate::storage::db::mandates::{self, Id, Kind, Mandate, party};
+use hundi_journal::account::CustomerId;
+use std::cmp::Reverse;
+
+/// Maximum number of mandates or approvals in a list.
+const LISTED_MAX: usize = 100;
+
+pub(crate) fn commands() -> Vec<Command> {
+    [lifecycle::commands(), log::commands(), policies::commands(), approvals::commands()]
+        .into_iter()
+        .flatten()
+        .collect()
+}
+
+/// Returns the side of a mandate that the owner of `accounts` is on.
+fn role_in(mandate: &Mandate, accounts: &[CustomerId]) -> Option<Role> {
+    let sides = [(mandate.supervisor, Role::Supervisor), (mandate.spender, Role::Spender)];
+    sides.into_iter().find(|(it, _)| accounts.contains(&CustomerId(*it))).map(|(_, role)| role)
+}
+
+fn require_role(role: Role, required: Role) -> Result<(), Problem> {
+    let (code, who) = match required {
+        _ if role == required => return Ok(()),
+        Role::Supervisor => ("not-supervisor", "the account's owner or the guardian"),
+        Role::Spender => ("not-spender", "the delegate or the minor"),
+    };
+    Err(Problem::forbidden(format!("only {who} can do this: ask them")).with_code(code))
+}
+
+fn not_found() -> Problem {
+    Problem::not_found("you have no such delegation or guardianship: check its ID")
+        .with_code("no-mandate")
+}
+
+async fn load(app: &Service, id: Id) -> Result<Mandate, Problem> {
+    app.with_db(move |db| mandates::find(db, &id)).await?.ok_or_else(not_found)
+}
+
+/// Finds a mandate to which the customer is a party.
+pub(crate) async fn find_own(
+    app: &Service,
+    me: &Customer,
+    kind: Kind,
+    id: &str,
+) -> Result<(Mandate, Role), Problem> {
+    let CustomerId(id) = id.parse().map_err(|_| not_found())?;
+    let mandate = load(app, id).await?;
+    let role = role_in(&mandate, &me.all_accounts()).filter(|_| mandate.kind == kind);
+    Ok((mandate, role.ok_or_else(not_found)?))
+}
+
+/// Loads the mandates of `accounts`: open ones first, then newest first.
+async fn load_all(
+    app: &Service,
+    accounts: Vec<CustomerId>,
+) -> Result<Vec<(Mandate, Role)>, Problem> {
+    app.with_db_at(move |db, now| {
+        let mut all = mandates::of_accounts(db, &accounts)?;
+        all.sort_by_key(|it| Reverse((it.is_open(now), it.created_at, it.id)));
+        Ok(all
+            .into_iter()
+            .filter_map(|it| role_in(&it, &accounts).map(|role| (it, role)))
+            .collect())
+    })
+    .await
+}
+
+/// Lists the mandates of `accounts`, optionally of one kind.
+pub(crate) async fn list(
+    app: &Service,
+    accounts: Vec<CustomerId>,
+    kind: Option<Kind>,
+) -> Result<Vec<MandateResponse>, Problem> {
+    let (mut all, mut listed) = (load_all(app, accounts).await?, Vec::new());
+    all.retain(|(it, _)| kind.is_none_or(|kind| it.kind == kind));
+    for (mandate, role) in all.into_iter().take(LISTED_MAX) {
+        listed.push(render(app, mandate, role).await?);
+    }
+    Ok(listed)
+}
+
+async fn render(app: &Service, mandate: Mandate, role: Role) -> Result<MandateResponse, Problem> {
+    let spent = enforce::spent_today(app, &mandate).await?;
+    app.with_db_at(move |db, now| {
+        let policy = &mandate.policy;
+        let payees = policy.allow_payees.iter().chain(&policy.deny_payees);
+        let names = payees.map(|it| party(db, *it).map(|it| (it.account, it.name)));
+        Ok(MandateResponse {
+            id: CustomerId(mandate.id).to_string(),
+            kind: mandate.kind,
+            role,
+            state: mandate.state(now),
+            suspended_for: mandate.suspension.filter(|_| mandate.is_open(now)),
+            supervisor: party(db, mandate.supervisor)?,
+            spender: party(db, mandate.spender)?,
+            currency: mandate.currency.clone(),
+            policy: policy.into(),
+            template: policies::template_of(policy),
+            payee_names: names.collect::<Result<_, _>>()?,
+            spent_today_minor: spent,
+            left_today_minor: policy.day_max_minor.map(|limit| limit.saturating_sub(spent)),
+            lock_required: mandate.kind == Kind::Minor && mandate.is_in_force(),
+            is_mandatory: mandate.is_mandatory,
+            created_at: mandate.created_at,
+        })
+    })
+    .await
+}

@@ -1,0 +1,294 @@
+//! Approvals: a delegate's payment above a cap, or a guardian's override for one payment.
+//!
+//! The first decision in the journal is final. Approving then runs the spender's original request
+//! under its idempotency key, with every other check, so the payment is made at most once.
+
+use super::{LISTED_MAX, load, load_all, pay, require_role, role_in};
+use crate::dto::mandates::{ApprovalResponse, Role};
+use crate::service::Service;
+use crate::service::accounts::cash_slips::parse_memo;
+use crate::service::command::{act, read};
+use crate::service::current_customer::AccessLevel::Authenticated;
+use crate::service::current_customer::{Call, Command, Customer};
+use crate::service::error::Problem;
+use crate::service::payments::payees::resolve_payee;
+use crate::service::policy::changes;
+use crate::service::posting::post::paused;
+use crate::service::safety::projection;
+use crate::storage::db::mandate_log::Change;
+use crate::storage::db::mandates::{Id, Mandate, party};
+use crate::storage::db::payment_approvals::{
+    self, APPROVALS, Approval, DECISIONS, Decision, PAYMENTS,
+};
+use hundi_api::counter::Pay;
+use hundi_journal::account::CustomerId;
+use hundi_node::money::parse_currency;
+use serde::Serialize;
+use serde_json::json;
+use std::cmp::Reverse;
+use utoipa::ToSchema;
+
+pub(super) fn commands() -> Vec<Command> {
+    let step = |decision: Decision, path, summary| {
+        act(Authenticated, path, summary, move |call| decide(call, decision))
+    };
+    vec![
+        read("/v1/approvals", "List payment approvals", list_own),
+        read("/v1/approvals/{id}", "Get a payment approval", show),
+        step(Decision::Approved, "/v1/approvals/{id}/approve", "Approve and make a payment"),
+        step(Decision::Declined, "/v1/approvals/{id}/decline", "Decline a payment"),
+        step(Decision::Cancelled, "/v1/approvals/{id}/cancel", "Cancel a request for approval"),
+    ]
+}
+
+/// The time allowed for a decision, in seconds. Somebody is waiting at a till.
+const LIFETIME_SECONDS: u64 = 600;
+/// Maximum number of pending approvals per mandate.
+const PENDING_MAX: usize = 5;
+/// Number of decided approvals kept per spender. Older ones remain in the mandate's log.
+const KEPT_MAX: usize = 100;
+
+/// The caller's approvals in both roles, newest first.
+#[derive(Serialize, ToSchema)]
+struct PaymentApprovals {
+    approvals: Vec<ApprovalResponse>,
+}
+
+/// Stores a request for approval and notifies the supervisor.
+pub(super) async fn request(
+    app: &Service,
+    me: &Customer,
+    mandate: &Mandate,
+    (id, body): (Id, &Pay),
+    reason: String,
+) -> Result<Approval, Problem> {
+    app.cache.check_update_rate(&me.key)?;
+    let currency = parse_currency(&mandate.currency).map_err(Problem::internal)?;
+    let (payee, now) = (resolve_payee(app, me, &body.to, &[currency]).await?, app.clock.now());
+    let new = Approval {
+        id,
+        mandate: mandate.id,
+        requester: me.account(None)?.0.0,
+        request: json!(body),
+        payee: payee.account.0.0,
+        amount_minor: body.amount_minor,
+        memo: parse_memo(body.memo.clone())?.or_else(|| payee.memo()),
+        reason,
+        created_at: now,
+        expires_at: now.saturating_add(LIFETIME_SECONDS),
+        failure: None,
+    };
+    let spender = mandate.spender;
+    let stored = app.with_db(move |db| {
+        let (mut all, mut pending) = (APPROVALS.about(db, &spender)?, 0);
+        all.sort_by_key(|it| Reverse(it.created_at));
+        for (index, it) in all.iter().enumerate() {
+            if is_current(it, now) {
+                pending +=
+                    usize::from(it.mandate == new.mandate && DECISIONS.get(db, &it.id)?.is_none());
+            } else if index >= KEPT_MAX {
+                APPROVALS.forget(db, &it.id)?;
+            }
+        }
+        if pending >= PENDING_MAX {
+            return Ok(None);
+        }
+        let is_new = db.change(&[APPROVALS.adding(&id, Some(spender), &new)?])? == [1];
+        Ok(payment_approvals::find(db, &id)?.map(|it| (it, is_new)))
+    });
+    let (approval, is_new) = stored.await?.ok_or_else(|| {
+        Problem::conflict(format!(
+            "{PENDING_MAX} payments already await approval: cancel one, or wait"
+        ))
+        .with_code("many-approvals")
+    })?;
+    if is_new {
+        changes::record(app, mandate, Change::Requested(approval.spend(), approval.reason.clone()))
+            .await?;
+    }
+    Ok(approval)
+}
+
+/// Whether an approval can still be decided. One that is dated far in the future cannot, so that a
+/// wrong clock does not extend its life.
+fn is_current(approval: &Approval, now: u64) -> bool {
+    (approval.created_at.saturating_sub(LIFETIME_SECONDS)..approval.expires_at).contains(&now)
+}
+
+/// Makes the payment if it is approved and still due. Retries by either party call this too, which
+/// completes an approval that a crash interrupted.
+pub(super) async fn complete(
+    app: &Service,
+    mandate: &Mandate,
+    approval: &Approval,
+) -> Result<(), Problem> {
+    let id = approval.id;
+    projection::catch_up(app).await?;
+    let stored =
+        app.with_db(move |db| Ok((DECISIONS.get(db, &id)?, PAYMENTS.get(db, &id)?))).await?;
+    if stored != (Some(Decision::Approved), None) || approval.failure.is_some() {
+        return Ok(());
+    }
+    let paid = match is_abandoned(approval, app.clock.now()) {
+        true => Err(closed("expired")),
+        false => pay::pay_approved(app, mandate, approval).await,
+    };
+    projection::catch_up(app).await?;
+    let problem = match paid {
+        Err(problem) if problem.is_server_error() => return Err(problem),
+        _ if app.with_db(move |db| PAYMENTS.get(db, &id)).await?.is_some() => return Ok(()),
+        Ok(()) => pay::already_paid(),
+        Err(problem) => problem,
+    };
+    let (before, failure) =
+        (approval.clone(), problem.to_dto().code.or_else(|| Some("other".to_owned())));
+    app.with_db(move |db| {
+        APPROVALS.swap(db, &id, &before, &Approval { failure, ..before.clone() })
+    })
+    .await?;
+    changes::publish(app, mandate, "approval.failed", id).await?;
+    Err(problem)
+}
+
+/// Whether it is too late to make an approved payment. The margin covers a last-second decision.
+fn is_abandoned(approval: &Approval, now: u64) -> bool {
+    !is_current(approval, now) && !is_current(approval, now.saturating_sub(60))
+}
+
+/// Returns the error for an approval that has already ended in `state`.
+pub(super) fn closed(state: &str) -> Problem {
+    let (code, detail) = match state {
+        "declined" => ("approval-declined", "the request was declined, and nothing was paid"),
+        "cancelled" => ("approval-cancelled", "the request was cancelled, and nothing was paid"),
+        "expired" => ("approval-expired", "the request has expired, and nothing was paid"),
+        "failed" => ("approval-failed", "the approved payment failed, and nothing was paid"),
+        _ => {
+            return Problem::conflict(
+                "the payment is already approved: ask the payee for a refund",
+            )
+            .with_code("approval-approved");
+        }
+    };
+    Problem::conflict(format!("{detail}: start a new payment if it is still needed"))
+        .with_code(code)
+}
+
+async fn find_own(
+    app: &Service,
+    me: &Customer,
+    id: &str,
+) -> Result<(Approval, Mandate, Role), Problem> {
+    let missing =
+        || Problem::not_found("you have no such approval: check its ID").with_code("no-approval");
+    let CustomerId(id) = id.parse().map_err(|_| missing())?;
+    let approval =
+        app.with_db(move |db| payment_approvals::find(db, &id)).await?.ok_or_else(missing)?;
+    let mandate = load(app, approval.mandate).await?;
+    let role = role_in(&mandate, &me.all_accounts()).ok_or_else(missing)?;
+    Ok((approval, mandate, role))
+}
+
+async fn decide(
+    Call { app, by: me, at: id, .. }: Call,
+    decision: Decision,
+) -> Result<ApprovalResponse, Problem> {
+    let (approval, mandate, role) = find_own(&app, &me, &id).await?;
+    require_role(
+        role,
+        if decision == Decision::Cancelled { Role::Spender } else { Role::Supervisor },
+    )?;
+    if render(&app, &approval, &mandate, role).await?.state == "pending" {
+        if decision == Decision::Approved && me.is_paused {
+            return Err(paused());
+        }
+        changes::record(&app, &mandate, Change::Decided(approval.spend(), decision)).await?;
+        if decision == Decision::Approved {
+            complete(&app, &mandate, &approval).await?;
+        }
+    }
+    let shown = render(&app, &approval, &mandate, role).await?;
+    if shown.state == decision.name() { Ok(shown) } else { Err(closed(shown.state)) }
+}
+
+async fn show(Call { app, by: me, at: id, .. }: Call) -> Result<ApprovalResponse, Problem> {
+    let (approval, mandate, role) = find_own(&app, &me, &id).await?;
+    render(&app, &approval, &mandate, role).await
+}
+
+async fn list_own(Call { app, by: me, .. }: Call) -> Result<PaymentApprovals, Problem> {
+    Ok(PaymentApprovals { approvals: list(&app, me.all_accounts(), 0).await? })
+}
+
+/// Lists the approvals of `accounts` that were requested at or after `since`, newest first.
+pub(crate) async fn list(
+    app: &Service,
+    accounts: Vec<CustomerId>,
+    since: u64,
+) -> Result<Vec<ApprovalResponse>, Problem> {
+    let own = load_all(app, accounts).await?;
+    let mut spenders: Vec<Id> = own.iter().take(LISTED_MAX).map(|(it, _)| it.spender).collect();
+    spenders.sort_unstable();
+    spenders.dedup();
+    let mut all = app.with_db(move |db| APPROVALS.about_any(db, &spenders)).await?;
+    all.sort_by_key(|it| Reverse((it.created_at, it.id)));
+    let mut listed = Vec::new();
+    for approval in all {
+        if approval.created_at < since || listed.len() == LISTED_MAX {
+            break;
+        }
+        if let Some((mandate, role)) = own.iter().find(|(it, _)| it.id == approval.mandate) {
+            listed.push(render(app, &approval, mandate, *role).await?);
+        }
+    }
+    Ok(listed)
+}
+
+/// Returns an approval's current state, after ending it if it has expired or its mandate has ended.
+pub(super) async fn render(
+    app: &Service,
+    approval: &Approval,
+    mandate: &Mandate,
+    role: Role,
+) -> Result<ApprovalResponse, Problem> {
+    let (id, now) = (approval.id, app.clock.now());
+    if (mandate.has_ended() || !is_current(approval, now))
+        && app.with_db(move |db| DECISIONS.get(db, &id)).await?.is_none()
+    {
+        let decision =
+            if is_current(approval, now) { Decision::Cancelled } else { Decision::Expired };
+        changes::record(app, mandate, Change::Decided(approval.spend(), decision)).await?;
+    }
+    let (approval, mandate) = (approval.clone(), mandate.clone());
+    app.with_db(move |db| {
+        let payment = PAYMENTS.get(db, &id)?;
+        let state = match DECISIONS.get(db, &id)? {
+            _ if payment.is_some() => "approved",
+            Some(Decision::Approved)
+                if approval.failure.is_some() || is_abandoned(&approval, now) =>
+            {
+                "failed"
+            }
+            Some(Decision::Approved) | None => "pending",
+            Some(decision) => decision.name(),
+        };
+        Ok(ApprovalResponse {
+            id: CustomerId(id).to_string(),
+            mandate: CustomerId(mandate.id).to_string(),
+            kind: mandate.kind,
+            role,
+            state,
+            supervisor: party(db, mandate.supervisor)?,
+            spender: party(db, mandate.spender)?,
+            payee: party(db, approval.payee)?,
+            currency: mandate.currency,
+            amount_minor: approval.amount_minor,
+            memo: approval.memo,
+            reason: approval.reason,
+            created_at: approval.created_at,
+            expires_at: approval.expires_at,
+            payment: payment.map(|it| CustomerId(it).to_string()),
+            failure: approval.failure.filter(|_| payment.is_none()),
+        })
+    })
+    .await
+}

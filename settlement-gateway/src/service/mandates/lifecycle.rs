@@ -1,0 +1,285 @@
+//! The life cycle of a mandate: invite, accept or decline, suspend and resume, change the policy,
+//! revoke. Repeating a request has no further effect.
+
+use super::policies::{self, PolicyChoice};
+use super::{find_own, list, load, load_all, render, require_role};
+use crate::base::policy::Policy;
+use crate::dto::mandates::{MandateResponse, Role, SpendingPolicy, Suspension};
+use crate::service::command::{act, change, read};
+use crate::service::current_customer::AccessLevel::Authenticated;
+use crate::service::current_customer::{Call, Command, Customer};
+use crate::service::error::Problem;
+use crate::service::payments::payees::resolve_payee;
+use crate::service::policy::changes;
+use crate::service::posting::post::paused;
+use crate::service::safety::recovery_records::require_format_3;
+use crate::service::{Service, random};
+use crate::storage::db::mandate_log::Change;
+use crate::storage::db::mandates::Kind::{self, Delegation, Minor};
+use crate::storage::db::mandates::{self, Mandate};
+use crate::storage::db::{customer_details, guardians};
+use hundi_journal::account::CustomerId;
+use hundi_ledger::money::Currency;
+use hundi_node::money::parse_currency;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+pub(super) fn commands() -> Vec<Command> {
+    use Change::{Accepted, Declined, Resumed, Revoked};
+    const SUSPENDED: Change = Change::Suspended(Suspension::Supervisor);
+    let get = |kind: Kind, path, summary| read(path, summary, move |call| show(call, kind));
+    let create = |kind: Kind, path, summary| {
+        change(Authenticated, path, summary, move |call, body| invite(call, kind, body))
+    };
+    let edit = |kind: Kind, path, summary| {
+        change(Authenticated, path, summary, move |call, body| set_policy(call, kind, body))
+    };
+    let step = |kind: Kind, to: Change, path, summary| {
+        act(Authenticated, path, summary, move |call| transition(call, kind, to.clone()))
+    };
+    vec![
+        read("/v1/delegations", "List delegations, as owner or delegate", delegations),
+        create(Delegation, "/v1/delegations", "Invite a delegate"),
+        get(Delegation, "/v1/delegations/{id}", "Get a delegation"),
+        step(Delegation, Accepted, "/v1/delegations/{id}/accept", "Accept a delegation"),
+        step(Delegation, Declined, "/v1/delegations/{id}/decline", "Decline a delegation"),
+        step(Delegation, SUSPENDED, "/v1/delegations/{id}/suspend", "Suspend a delegation"),
+        step(Delegation, Resumed, "/v1/delegations/{id}/resume", "Resume a delegation"),
+        step(Delegation, Revoked, "/v1/delegations/{id}/revoke", "Revoke a delegation"),
+        edit(Delegation, "/v1/delegations/{id}/policy", "Replace a delegate's policy"),
+        read("/v1/minors", "List guardianships, as guardian or minor", minors),
+        create(Minor, "/v1/minors", "Offer to be a minor's guardian"),
+        get(Minor, "/v1/minors/{id}", "Get a guardianship"),
+        step(Minor, Accepted, "/v1/minors/{id}/accept", "Accept a guardian"),
+        step(Minor, Declined, "/v1/minors/{id}/decline", "Decline a guardian"),
+        step(Minor, SUSPENDED, "/v1/minors/{id}/suspend", "Suspend a minor's payments"),
+        step(Minor, Resumed, "/v1/minors/{id}/resume", "Resume a minor's payments"),
+        step(Minor, Revoked, "/v1/minors/{id}/revoke", "End a guardianship"),
+        edit(Minor, "/v1/minors/{id}/policy", "Replace a minor's policy"),
+    ]
+}
+
+/// Maximum number of open mandates per customer in each role.
+const OPEN_MAX: usize = 20;
+/// Maximum number of invitations per supervisor in 24 hours. Each stays in the journal.
+const DAILY_INVITATIONS_MAX: usize = 40;
+
+/// The caller's delegations, open ones first.
+#[derive(Serialize, ToSchema)]
+struct Delegations {
+    delegations: Vec<MandateResponse>,
+}
+
+/// The caller's guardianships, open ones first.
+#[derive(Serialize, ToSchema)]
+struct Minors {
+    minors: Vec<MandateResponse>,
+}
+
+/// An invitation with either a policy or the name of a template.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct NewMandate {
+    /// The delegate or minor, in any form that identifies a payee.
+    to: String,
+    /// The caller's account. Defaults to the primary one.
+    from: Option<String>,
+    policy: Option<SpendingPolicy>,
+    template: Option<String>,
+}
+
+async fn delegations(Call { app, by: me, .. }: Call) -> Result<Delegations, Problem> {
+    Ok(Delegations { delegations: list(&app, me.all_accounts(), Some(Delegation)).await? })
+}
+
+async fn minors(Call { app, by: me, .. }: Call) -> Result<Minors, Problem> {
+    Ok(Minors { minors: list(&app, me.all_accounts(), Some(Minor)).await? })
+}
+
+async fn show(
+    Call { app, by: me, at: id, .. }: Call,
+    kind: Kind,
+) -> Result<MandateResponse, Problem> {
+    let (mandate, role) = find_own(&app, &me, kind, &id).await?;
+    render(&app, mandate, role).await
+}
+
+async fn invite(
+    Call { app, by: me, .. }: Call,
+    kind: Kind,
+    body: NewMandate,
+) -> Result<MandateResponse, Problem> {
+    let NewMandate { to, from, policy, template } = body;
+    let (supervisor, own) = me.account(from.as_deref())?;
+    check_may_grant(&app, &me)?;
+    app.cache.check_lookup_rate(&me.key)?;
+    let (spender, theirs) = resolve_payee(&app, &me, &to, &[own.currency]).await?.account;
+    let currency = if kind == Delegation { own.currency } else { theirs.currency };
+    let policy =
+        policies::parse(&app, &me, (kind, currency), PolicyChoice { policy, template }).await?;
+    let new = draft(&app, kind, [*supervisor, spender], currency, policy).await?;
+
+    let (now, mut given) = (new.created_at, load_all(&app, me.all_accounts()).await?);
+    given.retain(|(_, role)| *role == Role::Supervisor);
+    let recent =
+        given.iter().filter(|(it, _)| it.created_at.abs_diff(now) < hundi_risk::DAY).count();
+    given.retain(|(it, _)| it.is_open(now));
+    let parties = |it: &Mandate| (it.kind, it.supervisor, it.spender);
+    if let Some((existing, role)) = given.iter().find(|(it, _)| parties(it) == parties(&new)) {
+        if existing.policy == new.policy {
+            return render(&app, existing.clone(), *role).await;
+        }
+        let detail =
+            format!("you have already invited {}: change that policy instead", theirs.name);
+        return Err(Problem::conflict(detail).with_code("mandate-exists"));
+    }
+    let mut received = load_all(&app, vec![spender]).await?;
+    received.retain(|(it, role)| *role == Role::Spender && it.is_open(now));
+    if given.len().max(received.len()) >= OPEN_MAX || recent >= DAILY_INVITATIONS_MAX {
+        let detail =
+            "too many invitations are open or were sent today: revoke one, or try tomorrow";
+        return Err(Problem::conflict(detail).with_code("many-mandates"));
+    }
+    changes::record(&app, &new, Change::Invited(new.clone().into())).await?;
+    render(&app, new, Role::Supervisor).await
+}
+
+/// Checks that the parties can enter a mandate, and builds it as an invitation.
+pub(super) async fn draft(
+    app: &Service,
+    kind: Kind,
+    [supervisor, spender]: [CustomerId; 2],
+    currency: Currency,
+    policy: Policy,
+) -> Result<Mandate, Problem> {
+    require_format_3(app).await?;
+    if app.with_db(move |db| mandates::person_accounts(db, &supervisor)).await?.contains(&spender) {
+        return Err(Problem::input("both accounts belong to one person: choose somebody else")
+            .with_code("own-account"));
+    }
+    if kind == Minor && !guardians_of(app, supervisor).await?.is_empty() {
+        return Err(guardian_chain());
+    }
+    Ok(Mandate {
+        id: random()?,
+        kind,
+        supervisor: supervisor.0,
+        spender: spender.0,
+        currency: currency.code(),
+        policy,
+        is_mandatory: false,
+        created_at: app.clock.now(),
+        accepted_at_micros: None,
+        suspension: None,
+        is_declined: false,
+        is_revoked: false,
+    })
+}
+
+/// Returns the accounts of a customer's guardians, by mandate or by allowance.
+async fn guardians_of(app: &Service, ward: CustomerId) -> Result<Vec<CustomerId>, Problem> {
+    app.with_db(move |db| {
+        if let Some(mandate) = mandates::guardianship(db, &ward)? {
+            return Ok(vec![CustomerId(mandate.supervisor)]);
+        }
+        let Some(login) = customer_details::login(db, &ward)? else { return Ok(Vec::new()) };
+        let link = guardians::find_by_ward(db, &login.id)?;
+        link.map_or(Ok(Vec::new()), |it| mandates::person_accounts(db, &CustomerId(it.guardian)))
+    })
+    .await
+}
+
+fn guardian_chain() -> Problem {
+    Problem::conflict(
+        "nobody can both have a guardian and be one: end the other guardianship first",
+    )
+    .with_code("guardian-chain")
+}
+
+/// Fails if the owner of `ward` is a minor's guardian.
+pub(super) async fn check_not_guardian(app: &Service, ward: CustomerId) -> Result<(), Problem> {
+    let accounts = app.with_db(move |db| mandates::person_accounts(db, &ward)).await?;
+    let guards = |(it, role): &(Mandate, Role)| {
+        it.kind == Minor && it.is_in_force() && *role == Role::Supervisor
+    };
+    if load_all(app, accounts).await?.iter().any(guards) { Err(guardian_chain()) } else { Ok(()) }
+}
+
+async fn check_can_be_ward(app: &Service, me: &Customer, mandate: &Mandate) -> Result<(), Problem> {
+    let [guardian, ward] = [mandate.supervisor, mandate.spender].map(CustomerId);
+    let current = guardians_of(app, ward).await?;
+    if me.restrictions.guardianship.is_some() || !current.is_empty() && !current.contains(&guardian)
+    {
+        return Err(Problem::conflict("you already have a guardian: ask them or your bank")
+            .with_code("has-guardian"));
+    }
+    if !guardians_of(app, guardian).await?.is_empty() {
+        return Err(guardian_chain());
+    }
+    check_not_guardian(app, ward).await
+}
+
+/// Guards the requests that can widen access. Suspending and revoking are never blocked, so that a
+/// thief cannot use up the rate limit to prevent them.
+fn check_may_grant(app: &Service, me: &Customer) -> Result<(), Problem> {
+    if me.is_paused { Err(paused()) } else { app.cache.check_update_rate(&me.key) }
+}
+
+async fn set_policy(
+    call: Call,
+    kind: Kind,
+    choice: PolicyChoice,
+) -> Result<MandateResponse, Problem> {
+    let (mandate, role) = find_own(&call.app, &call.by, kind, &call.at).await?;
+    require_role(role, Role::Supervisor)?;
+    if choice.policy.is_none() && choice.template.is_none() {
+        return Err(Problem::input("nothing to change: send a policy or a template")
+            .with_code("bad-policy"));
+    }
+    let currency = parse_currency(&mandate.currency).map_err(Problem::internal)?;
+    let policy = policies::parse(&call.app, &call.by, (kind, currency), choice).await?;
+    transition(call, kind, Change::Policy(policy.into())).await
+}
+
+async fn transition(
+    Call { app, by: me, at: id, .. }: Call,
+    kind: Kind,
+    change: Change,
+) -> Result<MandateResponse, Problem> {
+    let ((mandate, role), now) = (find_own(&app, &me, kind, &id).await?, app.clock.now());
+    let is_open = mandate.is_open(now);
+    let (required, is_done) = match change {
+        Change::Accepted => (Role::Spender, mandate.is_in_force()),
+        Change::Declined => (Role::Spender, mandate.is_declined),
+        Change::Suspended(_) => (Role::Supervisor, is_open && mandate.suspension.is_some()),
+        Change::Resumed => (Role::Supervisor, is_open && mandate.suspension.is_none()),
+        Change::Revoked => {
+            (if kind == Delegation { role } else { Role::Supervisor }, mandate.has_ended())
+        }
+        _ => (Role::Supervisor, false),
+    };
+    require_role(role, required)?;
+    if is_done {
+        return render(&app, mandate, role).await;
+    }
+    match change {
+        Change::Revoked if mandate.is_mandatory => {
+            let detail = "a minor must have a guardian: ask your bank to replace or remove you";
+            return Err(Problem::conflict(detail).with_code("guardian-required"));
+        }
+        // An expired invitation can be revoked too, in case the clock is wrong.
+        Change::Revoked => {}
+        _ if !is_open || change == Change::Declined && mandate.is_in_force() => {
+            let detail = format!(
+                "its state is now {}, which does not allow this: reload it",
+                mandate.state(now)
+            );
+            return Err(Problem::conflict(detail).with_code("mandate-state"));
+        }
+        Change::Accepted if kind == Minor => check_can_be_ward(&app, &me, &mandate).await?,
+        Change::Resumed | Change::Policy(_) => check_may_grant(&app, &me)?,
+        _ => {}
+    }
+    changes::record(&app, &mandate, change).await?;
+    render(&app, load(&app, mandate.id).await?, role).await
+}

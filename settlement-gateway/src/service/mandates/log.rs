@@ -1,0 +1,106 @@
+//! The log of a mandate, which both parties can read.
+
+use super::find_own;
+use crate::base::merchant_category::Group;
+use crate::dto::mandates::{Party, SpendingPolicy};
+use crate::service::command::find;
+use crate::service::current_customer::{Call, Command};
+use crate::service::error::Problem;
+use crate::storage::db::Database;
+use crate::storage::db::mandate_log::{self, Change, Entry, PAGE_ENTRIES};
+use crate::storage::db::mandates::{self, Kind};
+use crate::storage::journal::StoreError;
+use hundi_journal::account::CustomerId;
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+
+pub(super) fn commands() -> Vec<Command> {
+    let log = |kind: Kind, path, summary| {
+        find(path, summary, move |call, filter| page(call, kind, filter))
+    };
+    vec![
+        log(Kind::Delegation, "/v1/delegations/{id}/log", "Read a delegation's log"),
+        log(Kind::Minor, "/v1/minors/{id}/log", "Read a guardianship's log"),
+    ]
+}
+
+#[derive(Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+struct LogFilter {
+    /// Pagination cursor: the `next` value of the previous page.
+    before: Option<u64>,
+    /// Only entries at or after this time, in Unix seconds.
+    since: Option<u64>,
+}
+
+/// A page of a mandate's log, newest first.
+#[derive(Serialize, ToSchema)]
+struct MandateLog {
+    entries: Vec<MandateLogEntry>,
+    next: Option<u64>,
+}
+
+/// A change, payment, refusal or approval. Fields that do not apply are null.
+#[derive(Default, Serialize, ToSchema)]
+struct MandateLogEntry {
+    #[serde(rename = "type")]
+    kind: String,
+    at: u64,
+    amount_minor: Option<u64>,
+    payee: Option<Party>,
+    /// The payee's category group.
+    category: Option<&'static str>,
+    payment: Option<String>,
+    approval: Option<String>,
+    /// The error code of the rule that the payment broke.
+    code: Option<String>,
+    policy: Option<SpendingPolicy>,
+}
+
+async fn page(
+    Call { app, by: me, at: id, .. }: Call,
+    kind: Kind,
+    filter: LogFilter,
+) -> Result<MandateLog, Problem> {
+    let (mandate, _) = find_own(&app, &me, kind, &id).await?;
+    app.with_db(move |db| {
+        let mut found = mandate_log::page(db, &mandate, filter.before)?;
+        found.retain(|it| Some(it.at()) >= filter.since);
+        let next = found.get(PAGE_ENTRIES - 1).map(|it| it.at_micros);
+        Ok(MandateLog {
+            entries: found.iter().map(|it| render(db, it)).collect::<Result<_, _>>()?,
+            next,
+        })
+    })
+    .await
+}
+
+fn render(db: &dyn Database, entry: &Entry) -> Result<MandateLogEntry, StoreError> {
+    let change = &entry.change;
+    let prefix = if matches!(change, Change::Requested(..) | Change::Decided(..)) {
+        "approval_"
+    } else {
+        ""
+    };
+    let mut shown = MandateLogEntry {
+        kind: format!("{prefix}{}", change.name()),
+        at: entry.at(),
+        ..MandateLogEntry::default()
+    };
+    match change {
+        Change::Invited(mandate) => shown.policy = Some((&mandate.policy).into()),
+        Change::Policy(policy) => shown.policy = Some((&**policy).into()),
+        Change::Paid(spend) => shown.payment = Some(CustomerId(spend.reference).to_string()),
+        Change::Refused(_, code) | Change::Requested(_, code) => shown.code = Some(code.clone()),
+        _ => {}
+    }
+    let Some(spend) = change.spend() else { return Ok(shown) };
+    shown.amount_minor = Some(spend.minor);
+    shown.approval = spend.approval.map(|it| CustomerId(it).to_string());
+    if let Some(payee) = spend.payee {
+        shown.payee = Some(mandates::party(db, payee)?);
+        shown.category =
+            mandates::category(db, &CustomerId(payee))?.and_then(Group::of).map(Group::name);
+    }
+    Ok(shown)
+}

@@ -1,0 +1,310 @@
+//! The payment endpoints. They add delegation and approvals to [`pay::pay`], which a delegate calls
+//! as the account's owner, so that all of the owner's limits apply.
+
+use super::{approvals, find_own, load, require_role};
+use crate::base::payment_id::PaymentId;
+use crate::dto::mandates::{ApprovalResponse, Role, Via};
+use crate::service::auth::customer_login::load_customer;
+use crate::service::command::{change, read};
+use crate::service::current_customer::AccessLevel::Authenticated;
+use crate::service::current_customer::{Call, Command, Customer};
+use crate::service::error::Problem;
+use crate::service::idempotency::IdempotencyScope;
+use crate::service::payments::{kyc_limits, pay};
+use crate::service::policy::{enforce, refusal, via};
+use crate::service::posting::lookup;
+use crate::service::posting::transfer::key_used;
+use crate::service::safety::projection;
+use crate::service::{Service, parse};
+use crate::storage::db::holders;
+use crate::storage::db::mandate_log::Spend;
+use crate::storage::db::mandates::{Id, Kind, Mandate, party};
+use crate::storage::db::payment_approvals::{self, Approval};
+use axum::http::StatusCode;
+use hundi_api::counter::{Pay, Payment, Place};
+use hundi_journal::account::CustomerId;
+use hundi_node::money::parse_currency;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use std::sync::Arc;
+use utoipa::ToSchema;
+
+pub(crate) fn commands() -> Vec<Command> {
+    vec![
+        change(Authenticated, "/v1/payments", "Make a payment", create)
+            .idempotent(IdempotencyScope::Payment)
+            .payment_attempt()
+            .pending_if(|json| json.starts_with(br#"{"approval":"#) || pay::is_held(json)),
+        read("/v1/payments/{id}", "Get a payment", show),
+    ]
+}
+
+/// A request to pay online.
+// Repeats the fields of `Pay`, because flattening it would drop field names from decoding errors.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = Pay)]
+struct NewPayment {
+    /// The paying account. Defaults to the primary one.
+    from: Option<String>,
+    /// The payee: a payment code, phone number, account, alias or contact name.
+    to: String,
+    /// The amount, in minor units.
+    amount_minor: u64,
+    /// A description that both parties see.
+    memo: Option<String>,
+    /// Hex-encoded records by which the payer's phone returns offline funds to the account first.
+    #[serde(default)]
+    entries: Vec<String>,
+    /// The payer's location, for the distance rule.
+    place: Option<Place>,
+    /// Whether the payment may be held for risk review.
+    #[serde(default)]
+    may_wait: bool,
+    /// The longest acceptable review, in seconds.
+    wait_s: Option<u64>,
+    /// Pay from the owner's account under this delegation.
+    delegation: Option<String>,
+    /// For a minor: request the guardian's override if the policy refuses the payment.
+    #[serde(default)]
+    ask_guardian: bool,
+}
+
+/// A payment, or the approval that it waits for.
+#[derive(Serialize, ToSchema)]
+#[serde(untagged)]
+enum PaymentOutcome {
+    Paid(Box<AttributedPayment>),
+    Pending { approval: Box<ApprovalResponse> },
+}
+
+/// An online payment, with the delegate who made it.
+#[derive(Serialize, ToSchema)]
+struct AttributedPayment {
+    #[serde(flatten)]
+    payment: Payment,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    via: Option<Via>,
+}
+
+async fn show(Call { app, by: me, at: id, .. }: Call) -> Result<AttributedPayment, Problem> {
+    attribute(&app, &me, pay::read_own_payment(&app, &me, &id).await?.0).await
+}
+
+async fn attribute(
+    app: &Service,
+    me: &Customer,
+    mut payment: Payment,
+) -> Result<AttributedPayment, Problem> {
+    let PaymentId(reference) = parse(&payment.id, "payment")?;
+    let via = via::find(app, vec![Some(reference)]).await?.pop().flatten();
+    if let Some(review) = &mut payment.review
+        && via.is_some()
+        && !pay::owns_account(me, &payment.from)
+    {
+        // The reasons describe the owner's other payments.
+        review.reasons.clear();
+    }
+    Ok(AttributedPayment { payment, via })
+}
+
+async fn create(call: Call, new: NewPayment) -> Result<PaymentOutcome, Problem> {
+    let (key, Call { app, by: me, .. }) = (call.reference_or(None)?, call);
+    let NewPayment { from, to, amount_minor, memo, entries, place, may_wait, wait_s, .. } = new;
+    let mut body = Pay { from, to, amount_minor, memo, entries, place, may_wait, wait_s };
+    let mandate = match (new.delegation, me.restrictions.guardianship) {
+        (None, None) => {
+            let payment = pay::pay(&app, &me, key, &body).await?;
+            return Ok(PaymentOutcome::Paid(AttributedPayment { payment, via: None }.into()));
+        }
+        (None, Some(id)) => load(&app, id).await?,
+        (Some(id), _) => {
+            let (mandate, role) = find_own(&app, &me, Kind::Delegation, &id).await?;
+            require_role(role, Role::Spender)?;
+            if body.from.is_some() || !body.entries.is_empty() {
+                let detail =
+                    "a delegation pays from its owner's account: omit `from` and `entries`";
+                return Err(Problem::input(detail).with_code("delegated-account"));
+            }
+            body.from = Some(CustomerId(mandate.supervisor).to_string());
+            mandate
+        }
+    };
+    let asks = new.ask_guardian || mandate.kind == Kind::Delegation;
+    // Boxed, so that ordinary payments do not carry this large future.
+    Box::pin(pay_or_ask(&app, &me, &mandate, (key, &body), asks)).await
+}
+
+/// Pays under a mandate. If `asks`, a refusal that the supervisor can waive requests an approval.
+async fn pay_or_ask(
+    app: &Service,
+    me: &Customer,
+    mandate: &Mandate,
+    (key, body): (Id, &Pay),
+    asks: bool,
+) -> Result<PaymentOutcome, Problem> {
+    let paid = match app.with_db(move |db| payment_approvals::find(db, &key)).await? {
+        Some(approval) => return follow(app, me, mandate, &approval, body).await,
+        None => pay_under(app, me, mandate, (key, body), asks, None).await,
+    };
+    match paid {
+        Ok(payment) => {
+            projection::catch_up(app).await?;
+            let paid = attribute(app, me, payment).await?;
+            // The owner or another delegate may have paid the same single-use code.
+            let is_own = paid
+                .via
+                .as_ref()
+                .is_some_and(|it| it.delegation == CustomerId(mandate.id).to_string());
+            if mandate.kind == Kind::Delegation && !is_own {
+                return Err(already_paid());
+            }
+            Ok(PaymentOutcome::Paid(paid.into()))
+        }
+        Err(refused) if asks && refused.params.as_ref().is_some_and(|it| it["can_ask"] == true) => {
+            let reason = refused.to_dto().code.unwrap_or_default();
+            let approval = approvals::request(app, me, mandate, (key, body), reason).await?;
+            follow(app, me, mandate, &approval, body).await
+        }
+        Err(refused) => Err(hide_owner(app, me, mandate, refused).await?),
+    }
+}
+
+pub(super) fn already_paid() -> Problem {
+    Problem::conflict("this was already paid: ask the payee for a new code").with_code("code-paid")
+}
+
+/// Responds to a payment request with the state of its approval.
+async fn follow(
+    app: &Service,
+    me: &Customer,
+    mandate: &Mandate,
+    approval: &Approval,
+    body: &Pay,
+) -> Result<PaymentOutcome, Problem> {
+    let request = json!(body);
+    let is_same = ["from", "to", "amount_minor", "memo"]
+        .into_iter()
+        .all(|it| request[it] == approval.request[it]);
+    if !is_same || approval.mandate != mandate.id {
+        return Err(key_used("a different request for approval"));
+    }
+    let completed = approvals::complete(app, mandate, approval).await;
+    completed
+        .map_err(|why| if why.is_server_error() { why } else { approvals::closed("failed") })?;
+    let shown = approvals::render(app, approval, mandate, Role::Spender).await?;
+    match &shown.payment {
+        Some(id) => {
+            let payment =
+                pay::check_review_state(lookup::read(app, parse(id, "payment")?).await?, body)?;
+            Ok(PaymentOutcome::Paid(attribute(app, me, payment).await?.into()))
+        }
+        None if shown.state == "pending" => Ok(PaymentOutcome::Pending { approval: shown.into() }),
+        None => Err(approvals::closed(shown.state)),
+    }
+}
+
+/// Runs the request of an approved payment on behalf of its spender.
+pub(super) async fn pay_approved(
+    app: &Service,
+    mandate: &Mandate,
+    approval: &Approval,
+) -> Result<(), Problem> {
+    let body: Pay = serde_json::from_value(approval.request.clone()).map_err(Problem::internal)?;
+    let (spender, is_blocked) = load_owner(app, approval.requester).await?;
+    if is_blocked
+        || mandate.kind == Kind::Minor && spender.restrictions.guardianship != Some(mandate.id)
+    {
+        return Err(blocked());
+    }
+    pay_under(app, &spender, mandate, (approval.id, &body), false, Some(approval.spend()))
+        .await
+        .map(drop)
+}
+
+async fn pay_under(
+    app: &Service,
+    spender: &Customer,
+    mandate: &Mandate,
+    (key, body): (Id, &Pay),
+    asks: bool,
+    approved: Option<Spend>,
+) -> Result<Payment, Problem> {
+    let mut payer = spender.clone();
+    if mandate.kind == Kind::Delegation {
+        let (owner, is_blocked) = load_owner(app, mandate.supervisor).await?;
+        // The key stays the delegate's, so that their rate limits apply.
+        payer = Customer { key: payer.key, ..owner };
+        payer.restrictions.delegate = Some((mandate.id, Arc::new(spender.clone())));
+        if let Some(before) = pay::find_original(app, &payer, key, body).await? {
+            return pay::check_review_state(before, body);
+        }
+        check_delegate(app, spender, mandate, (key, body.amount_minor)).await?;
+        if is_blocked {
+            return Err(blocked());
+        }
+        if payer.is_paused {
+            return Err(crate::service::posting::post::paused());
+        }
+    }
+    payer.restrictions.requests_approval = asks;
+    payer.restrictions.approved = approved;
+    Box::pin(pay::pay(app, &payer, key, body)).await
+}
+
+/// Checks the delegation's state, and the restrictions on the delegate's own payments.
+async fn check_delegate(
+    app: &Service,
+    delegate: &Customer,
+    mandate: &Mandate,
+    (reference, minor): (Id, u64),
+) -> Result<(), Problem> {
+    if let Err(why) = enforce::check_state(mandate) {
+        refusal::log(app, mandate, Spend { reference, minor, payee: None, approval: None }, why)
+            .await?;
+        return Err(refusal::explain(app, mandate, why, false).await?);
+    }
+    let currency = parse_currency(&mandate.currency).map_err(Problem::internal)?;
+    let checked = kyc_limits::check_can_pay(app, delegate, delegate.account(None)?.0).await;
+    let checked = checked.and(kyc_limits::check_allowance(delegate, minor, currency));
+    checked.map_err(|it| it.with_params(json!({ "of": "delegate" })))
+}
+
+/// Loads the customer who owns an account, and whether the bank has disabled their login.
+async fn load_owner(app: &Service, account: Id) -> Result<(Customer, bool), Problem> {
+    let account = CustomerId(account);
+    let found = app.with_db_at(move |db, now| {
+        let key = holders::holder_of(db, &account)?
+            .map_or_else(|| format!("account:{account}"), |it| it.key());
+        Ok(load_customer(db, key, now)?.zip(Some(holders::is_login_revoked(db, &account)?)))
+    });
+    found.await?.ok_or_else(blocked)
+}
+
+fn blocked() -> Problem {
+    Problem::forbidden("this account cannot pay online now: its owner must ask the bank")
+        .with_code("account-blocked")
+}
+
+/// Replaces the message of an error that would tell a delegate about the owner's limits or history.
+async fn hide_owner(
+    app: &Service,
+    me: &Customer,
+    mandate: &Mandate,
+    refused: Problem,
+) -> Result<Problem, Problem> {
+    let is_own = refused.params.as_ref().is_some_and(|it| {
+        let mut own = me.restrictions.guardianship.into_iter().chain([mandate.id]);
+        it["of"] == "delegate" || own.any(|id| it["mandate"] == CustomerId(id).to_string())
+    });
+    let is_private = refused.status == StatusCode::FORBIDDEN
+        || ["funds", "many-wait", "no-account"].iter().any(|it| refused.has_code(it));
+    if mandate.kind == Kind::Minor || is_own || !is_private {
+        return Ok(refused);
+    }
+    let owner = mandate.supervisor;
+    let name = app.with_db(move |db| party(db, owner)).await?.name;
+    let hidden =
+        refused.redacted(format!("the owner's account cannot make this payment: ask {name}"));
+    Ok(hidden.with_params(json!({ "of": "owner", "supervisor_name": name })))
+}

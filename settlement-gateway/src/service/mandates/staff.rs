@@ -1,0 +1,154 @@
+//! Staff endpoints: merchant categories, and the guardians that the bank appoints for minors.
+
+use super::lifecycle::{check_not_guardian, draft};
+use super::{list, load_all, policies};
+use crate::base::merchant_category::{Category, Group};
+use crate::dto::mandates::{MandateResponse, Role};
+use crate::dto::staff::Role::Reviewer;
+use crate::service::accounts::manage;
+use crate::service::command::{Call, Command, change, read};
+use crate::service::error::Problem;
+use crate::service::payments::payees;
+use crate::service::policy::changes;
+use crate::service::safety::recovery_records::{self, Fact};
+use crate::storage::db::mandate_log::Change;
+use crate::storage::db::mandates::{self, Kind, Mandate};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+pub(crate) fn commands() -> Vec<Command> {
+    vec![
+        read("/v1/accounts/{id}/category", "Get a shop's merchant category", category),
+        change(
+            Reviewer,
+            "/v1/accounts/{id}/category",
+            "Set a shop's merchant category",
+            set_category,
+        ),
+        read(
+            "/v1/accounts/{id}/mandates",
+            "List a customer's delegations and guardianships",
+            list_mandates,
+        ),
+        change(
+            Reviewer,
+            "/v1/accounts/{id}/guardian",
+            "Set or remove a minor's guardian",
+            set_guardian,
+        ),
+    ]
+}
+
+/// A request to classify a shop.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct SetMerchantCategory {
+    /// A four-digit ISO 18245 code, or a group name for its typical code. Null removes it.
+    mcc: Option<String>,
+}
+
+/// A shop's merchant category code and the group that contains it.
+#[derive(Serialize, ToSchema)]
+struct MerchantCategory {
+    account: String,
+    mcc: Option<String>,
+    category: Option<&'static str>,
+}
+
+/// A request to appoint a minor's guardian, replacing any other.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct SetMinorGuardian {
+    /// The guardian's account or phone number. Null ends the guardianship.
+    guardian: Option<String>,
+    /// The policy template. By default the current policy is kept.
+    template: Option<String>,
+}
+
+/// The guardianship now in force.
+#[derive(Serialize, ToSchema)]
+struct MinorGuardian {
+    account: String,
+    mandate: Option<String>,
+}
+
+/// A customer's delegations and guardianships, open ones first.
+#[derive(Serialize, ToSchema)]
+struct Mandates {
+    mandates: Vec<MandateResponse>,
+}
+
+fn non_blank(text: Option<String>) -> Option<String> {
+    text.filter(|it| !it.trim().is_empty())
+}
+
+async fn category(Call { app, at, .. }: Call) -> Result<MerchantCategory, Problem> {
+    let (account, _) = manage::find(&app, &at).await?;
+    let mcc = app.with_db(move |db| mandates::category(db, &account)).await?;
+    Ok(MerchantCategory {
+        account: account.to_string(),
+        mcc: mcc.map(|it| Category::Code(it).to_string()),
+        category: mcc.and_then(Group::of).map(Group::name),
+    })
+}
+
+async fn set_category(call: Call, body: SetMerchantCategory) -> Result<MerchantCategory, Problem> {
+    let given = non_blank(body.mcc).map(|it| it.parse::<Category>()).transpose();
+    let mcc =
+        given.map_err(|why| Problem::input(why).with_code("category"))?.and_then(Category::mcc);
+    let (account, _) = manage::find_open(&call.app, &call.at).await?;
+    recovery_records::require_format_3(&call.app).await?;
+    recovery_records::record(&call.app, Fact::Category { account, mcc }).await?;
+    category(call).await
+}
+
+async fn list_mandates(Call { app, at, .. }: Call) -> Result<Mandates, Problem> {
+    let (account, _) = manage::find(&app, &at).await?;
+    let accounts = app.with_db(move |db| mandates::person_accounts(db, &account)).await?;
+    Ok(Mandates { mandates: list(&app, accounts, None).await? })
+}
+
+async fn set_guardian(
+    Call { app, at, .. }: Call,
+    body: SetMinorGuardian,
+) -> Result<MinorGuardian, Problem> {
+    let (ward, row) = manage::find(&app, &at).await?;
+    let read = app.with_db(move |db| {
+        Ok((mandates::person_accounts(db, &ward)?, mandates::guardianship(db, &ward)?))
+    });
+    let ((accounts, current), mut kept) = (read.await?, None);
+    if let Some(guardian) = non_blank(body.guardian) {
+        let (guardian, _) = payees::find(&app, &guardian, &[row.currency]).await?;
+        let policy = match non_blank(body.template) {
+            Some(name) => policies::template(&name, row.currency)?,
+            None => current.as_ref().map(|it| it.policy.clone()).unwrap_or_default(),
+        };
+        kept = current
+            .filter(|it| it.is_mandatory && it.supervisor == guardian.0 && it.policy == policy)
+            .map(|it| it.id);
+        if kept.is_none() {
+            check_not_guardian(&app, ward).await?;
+            let new = Mandate {
+                is_mandatory: true,
+                ..draft(&app, Kind::Minor, [guardian, ward], row.currency, policy).await?
+            };
+            changes::record(&app, &new, Change::Invited(new.clone().into())).await?;
+            changes::record(&app, &new, Change::Accepted).await?;
+            kept = Some(new.id);
+        }
+    }
+    // End the others last, so that the minor is never without a guardian in between.
+    for (other, role) in load_all(&app, accounts).await? {
+        if other.kind == Kind::Minor
+            && role == Role::Spender
+            && !other.has_ended()
+            && Some(other.id) != kept
+        {
+            changes::record(&app, &other, Change::Revoked).await?;
+        }
+    }
+    Ok(MinorGuardian {
+        account: ward.to_string(),
+        mandate: kept.map(|it| hundi_journal::account::CustomerId(it).to_string()),
+    })
+}

@@ -1,0 +1,7 @@
+//! Enforcement of spending policies, and the record of mandates' changes. The endpoints are in
+//! `mandates`.
+
+pub(crate) mod changes;
+pub(crate) mod enforce;
+pub(crate) mod refusal;
+pub(crate) mod via;

@@ -1,0 +1,101 @@
+//! Records changes to mandates, and announces them to both parties in the event feed.
+
+use crate::dto::mandates::Suspension;
+use crate::service::Service;
+use crate::service::error::Problem;
+use crate::service::safety::projection;
+use crate::service::safety::recovery_records::{self, Fact};
+use crate::storage::db::feed::Notice;
+use crate::storage::db::mandate_log::{Change, Entry, Spend};
+use crate::storage::db::mandates::{self, Id, Kind, Mandate, derive_id};
+use crate::storage::db::payment_approvals::Decision;
+use hundi_journal::account::CustomerId;
+use hundi_journal::input::Input;
+
+/// Applies, logs and announces a change.
+pub(crate) async fn record(
+    app: &Service,
+    mandate: &Mandate,
+    change: Change,
+) -> Result<(), Problem> {
+    let entry =
+        Entry { mandate: mandate.id, at_micros: app.clock.micros(), change: change.clone() };
+    match &change {
+        // These decide nothing, and must not let a spender grow the journal.
+        Change::Refused(..) | Change::Requested(..) => {
+            let insert = entry.insert_stmt(mandate)?;
+            app.with_db(move |db| db.change(&[insert])).await?;
+        }
+        Change::Paid(spend) | Change::Decided(spend, _) => {
+            let outputs = app.bank.handle(vec![note_once(entry, spend)]).await?;
+            projection::catch_up(app).await?;
+            if outputs.iter().all(|it| it.events.is_empty()) {
+                return Ok(());
+            }
+        }
+        _ => recovery_records::record(app, Fact::Mandate(entry)).await?,
+    }
+    announce(app, mandate, &change).await
+}
+
+/// Builds the journal input for a payment or decision. Its ID is derived from the reference, so the
+/// journal keeps only the first: this settles the race between approving and cancelling.
+pub(super) fn note_once(entry: Entry, spend: &Spend) -> Input {
+    let purpose = if matches!(entry.change, Change::Paid(_)) { "paid" } else { "decided" };
+    let (id, at_micros) =
+        (derive_id(&[purpose.as_bytes(), &entry.mandate, &spend.reference]), entry.at_micros);
+    Input::Note(Fact::Mandate(entry).encode(id, at_micros))
+}
+
+pub(super) async fn announce(
+    app: &Service,
+    mandate: &Mandate,
+    change: &Change,
+) -> Result<(), Problem> {
+    let (subject, id) = match (change, mandate.kind) {
+        // An approval is announced together with its payment.
+        (Change::Decided(_, Decision::Approved), _) => return Ok(()),
+        (Change::Requested(spend, _) | Change::Decided(spend, _), _) => {
+            ("approval", spend.reference)
+        }
+        (_, Kind::Delegation) => ("delegation", mandate.id),
+        (_, Kind::Minor) => ("minor", mandate.id),
+    };
+    if let Change::Paid(Spend { approval: Some(approval), .. }) = change {
+        publish(app, mandate, "approval.approved", *approval).await?;
+    }
+    publish(app, mandate, &format!("{subject}.{}", change.name()), id).await
+}
+
+/// Adds an event to the feeds of both parties.
+pub(crate) async fn publish(
+    app: &Service,
+    mandate: &Mandate,
+    kind: &str,
+    id: Id,
+) -> Result<(), Problem> {
+    let notice = Notice {
+        kind: kind.to_owned(),
+        id: CustomerId(id).to_string(),
+        accounts: [mandate.supervisor, mandate.spender].map(|it| CustomerId(it).to_string()).into(),
+        made: app.clock.micros(),
+        after: app.monitor.events(),
+    };
+    app.with_db(move |db| db.change(&[notice.insert_stmt()?])).await?;
+    app.monitor.new_events.notify_one();
+    Ok(())
+}
+
+/// Suspends the delegations and invitations of a customer whose phone or login is compromised. A
+/// thief could otherwise appoint an accomplice, who would keep paying after the phone is blocked.
+pub(crate) async fn suspend_delegations(app: &Service, account: CustomerId) -> Result<(), Problem> {
+    let all =
+        app.with_db(move |db| mandates::of_accounts(db, &mandates::person_accounts(db, &account)?));
+    for mandate in all.await? {
+        if mandate.kind == Kind::Delegation && !mandate.has_ended() && mandate.suspension.is_none()
+        {
+            record(app, &mandate, Change::Suspended(Suspension::LostDevice)).await?;
+        }
+    }
+    Ok(())
+}

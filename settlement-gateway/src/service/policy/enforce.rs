@@ -1,0 +1,209 @@
+//! Applies mandates to a payment. Up to three bind it: the guardianships of the account's owner and
+//! of the delegate, and the delegation. A customer without any causes no database query.
+
+use super::{changes, refusal};
+use crate::base::policy::{Attempt, Payee, Refusal};
+use crate::base::time_zone::day_after;
+use crate::service::current_customer::Customer;
+use crate::service::error::Problem;
+use crate::service::posting::lookup;
+use crate::service::posting::transfer::Transfer;
+use crate::service::safety::projection;
+use crate::service::{Service, random};
+use crate::storage::db::mandate_log::{Change, Entry, Spend};
+use crate::storage::db::mandate_spending::{self, Debit};
+use crate::storage::db::mandates::{self, Id, Kind, Mandate};
+use crate::storage::db::risk;
+use hundi_journal::account::CustomerId;
+use hundi_journal::input::Input;
+use std::ops::Range;
+
+/// A payment that its mandates allow. It is reserved against their daily caps until
+/// [`Permit::finish`].
+#[derive(Default)]
+#[must_use]
+pub(crate) struct Permit {
+    attempt: Id,
+    at_micros: u64,
+    spends: Vec<(Mandate, Spend)>,
+}
+
+/// Checks a payment against its mandates. Returns `None` for a retry of a posted payment.
+pub(crate) async fn admit(
+    app: &Service,
+    me: &Customer,
+    paid: &Transfer,
+) -> Result<Option<Permit>, Problem> {
+    let limits = &me.restrictions;
+    let own = limits.guardianship.filter(|_| !me.owns(&paid.to()));
+    let delegated =
+        limits.delegate.iter().flat_map(|(id, who)| [who.restrictions.guardianship, Some(*id)]);
+    // The mandate whose supervisor can approve comes last, so that nobody is asked in vain.
+    let ids: Vec<Id> = [own].into_iter().chain(delegated).flatten().collect();
+    let Some(&primary) = ids.last() else { return Ok(Some(Permit::default())) };
+    if lookup::find_posted(app, paid.id.0).await?.is_some() {
+        return Ok(None);
+    }
+    let payee = paid.payee().map(|it| it.0);
+    if limits.approved.is_some_and(|it| (it.payee, it.minor) != (payee, paid.amount.minor())) {
+        return Err(Problem::conflict(
+            "the payee has changed since approval was requested: pay again",
+        )
+        .with_code("payee-changed"));
+    }
+    projection::catch_up(app).await?;
+    let mut permit =
+        Permit { attempt: random()?, at_micros: app.clock.micros(), spends: Vec::new() };
+    for id in ids {
+        let Some(mandate) = load(app, id).await? else { continue };
+        let approval = limits.approved.filter(|_| id == primary).map(|it| it.reference);
+        let spend = Spend { reference: paid.id.0, minor: paid.amount.minor(), payee, approval };
+        if let Err(why) = permit.reserve(app, &mandate, paid).await? {
+            let can_ask = id == primary && refusal::is_waivable(why, mandate.kind);
+            if !can_ask || approval.is_none() {
+                permit.finish(app, false).await?;
+                if !(can_ask && limits.requests_approval) {
+                    refusal::log(app, &mandate, spend, why).await?;
+                }
+                return Err(refusal::explain(app, &mandate, why, can_ask).await?);
+            }
+        }
+        permit.spends.push((mandate, spend));
+    }
+    Ok(Some(permit))
+}
+
+impl Permit {
+    async fn reserve(
+        &self,
+        app: &Service,
+        mandate: &Mandate,
+        paid: &Transfer,
+    ) -> Result<Result<(), Refusal>, Problem> {
+        if mandate.currency != paid.currency.code() {
+            return Ok(Err(Refusal::Currency));
+        }
+        let debit = Debit {
+            reference: paid.id.0,
+            minor: paid.amount.minor(),
+            at: self.at_micros / 1_000_000,
+        };
+        let verdict = judge(app, mandate, paid.payee(), debit.minor, debit.at).await?;
+        if !matches!(verdict, Ok(()) | Err(Refusal::DayCap { .. })) {
+            return Ok(verdict);
+        }
+        let (mandate, day, attempt) = (mandate.clone(), day_of(app, debit.at), self.attempt);
+        app.with_db(move |db| mandate_spending::reserve(db, &mandate, &day, (attempt, debit))).await
+    }
+
+    /// Builds the journal records that attribute the payment to its mandates.
+    pub(crate) fn records(&self) -> Vec<Input> {
+        let record = |(mandate, spend): &(Mandate, Spend)| {
+            let entry = Entry {
+                mandate: mandate.id,
+                at_micros: self.at_micros,
+                change: Change::Paid(*spend),
+            };
+            changes::note_once(entry, spend)
+        };
+        self.spends.iter().map(record).collect()
+    }
+
+    /// Releases the reservations, and announces the payment if it was posted. Do not call this if
+    /// the outcome is unknown: the amount must then stay reserved.
+    pub(crate) async fn finish(self, app: &Service, is_posted: bool) -> Result<(), Problem> {
+        let attempt = self.attempt;
+        for (mandate, spend) in self.spends {
+            projection::catch_up(app).await?;
+            let id = mandate.id;
+            app.with_db(move |db| mandate_spending::release(db, &id, attempt)).await?;
+            if is_posted {
+                changes::announce(app, &mandate, &Change::Paid(spend)).await?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Checks a minor's refund. It only returns money that was received, so caps, hours and allow lists
+/// do not apply; a suspension and the deny rules do.
+pub(crate) async fn check_refund(
+    app: &Service,
+    me: &Customer,
+    reference: Id,
+    (to, minor): (CustomerId, u64),
+) -> Result<(), Problem> {
+    let Some(id) = me.restrictions.guardianship.filter(|_| !me.owns(&to)) else { return Ok(()) };
+    let Some(mandate) = load(app, id).await? else { return Ok(()) };
+    let payee = load_payee(app, to).await?;
+    let Err(why) = check_state(&mandate).and(mandate.policy.check_not_denied(&payee, true)) else {
+        return Ok(());
+    };
+    refusal::log(app, &mandate, Spend { reference, minor, payee: Some(to.0), approval: None }, why)
+        .await?;
+    Err(refusal::explain(app, &mandate, why, false).await?)
+}
+
+/// Checks one payment at the time `at` against a mandate, as if it were the first of its day.
+pub(crate) async fn judge(
+    app: &Service,
+    mandate: &Mandate,
+    payee: Option<CustomerId>,
+    minor: u64,
+    at: u64,
+) -> Result<Result<(), Refusal>, Problem> {
+    let payee = match payee {
+        Some(account) => Some(load_payee(app, account).await?),
+        None => None,
+    };
+    let (weekday, minute) = app.state.config.zone.weekday_and_minute(at);
+    let attempt = Attempt {
+        minor,
+        spent_today_minor: 0,
+        weekday,
+        minute,
+        is_underage: mandate.kind == Kind::Minor,
+        payee,
+    };
+    Ok(check_state(mandate).and(mandate.policy.check(&attempt)))
+}
+
+/// Returns the amount that counts against today's cap.
+pub(crate) async fn spent_today(app: &Service, mandate: &Mandate) -> Result<u64, Problem> {
+    let (id, day) = (mandate.id, day_of(app, app.clock.now()));
+    app.with_db(move |db| mandate_spending::total(db, &id, &day)).await
+}
+
+pub(crate) fn check_state(mandate: &Mandate) -> Result<(), Refusal> {
+    match mandate.suspension {
+        _ if !mandate.is_in_force() => Err(Refusal::Inactive),
+        Some(_) => Err(Refusal::Suspended),
+        None => Ok(()),
+    }
+}
+
+/// Reads a mandate afresh, since sessions are cached. Returns `None` for an ended guardianship.
+async fn load(app: &Service, id: Id) -> Result<Option<Mandate>, Problem> {
+    let found = app.with_db(move |db| mandates::find(db, &id)).await?;
+    let mandate = found
+        .ok_or_else(|| Problem::unavailable("the spending policy cannot be read: try again"))?;
+    Ok(Some(mandate).filter(|it| it.kind == Kind::Delegation || it.is_in_force()))
+}
+
+async fn load_payee(app: &Service, account: CustomerId) -> Result<Payee, Problem> {
+    app.with_db(move |db| {
+        Ok(Payee {
+            account: account.0,
+            related: mandates::person_accounts(db, &account)?.iter().map(|it| it.0).collect(),
+            mcc: mandates::category(db, &account)?,
+            place: risk::place(db, &account)?,
+        })
+    })
+    .await
+}
+
+/// Returns the bank's day that contains `at`, in Unix seconds.
+fn day_of(app: &Service, at: u64) -> Range<u64> {
+    let zone = &app.state.config.zone;
+    zone.start_of_day(zone.day(at))..zone.start_of_day(day_after(zone.day(at)))
+}

@@ -1,0 +1,120 @@
+//! The log of a mandate: state and policy changes, payments, refusals and approvals.
+//!
+//! Entries are also stored in the journal, so only append variants and never reorder fields.
+
+use super::Database;
+use super::collections::Collection;
+use super::mandates::{Id, Mandate, derive_id};
+use super::payment_approvals::Decision;
+use super::rows::SqlStatement;
+use crate::base::policy::Policy;
+use crate::dto::mandates::Suspension;
+use crate::storage::journal::StoreError;
+use borsh::{BorshDeserialize, BorshSerialize};
+use hundi_ledger::codec;
+use serde::{Deserialize, Serialize};
+
+/// Keyed by mandate and inverted time, so the newest comes first. Erased with the spender.
+const LOG: Collection<Entry> = Collection::of("mandate log");
+pub(crate) const PAGE_ENTRIES: usize = 200;
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+pub(crate) struct Entry {
+    pub(crate) mandate: Id,
+    pub(crate) at_micros: u64,
+    pub(crate) change: Change,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+pub(crate) enum Change {
+    Invited(Box<Mandate>),
+    Accepted,
+    Declined,
+    Suspended(Suspension),
+    Resumed,
+    Revoked,
+    Policy(Box<Policy>),
+    Paid(Spend),
+    /// A refused payment and its error code.
+    Refused(Spend, String),
+    /// A request for approval, and the error code of the rule that the payment breaks.
+    Requested(Spend, String),
+    Decided(Spend, Decision),
+}
+
+/// A payment or an attempt to make one.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
+)]
+pub(crate) struct Spend {
+    /// The ID of the payment, or of the approval that was requested or decided.
+    pub(crate) reference: Id,
+    pub(crate) minor: u64,
+    pub(crate) payee: Option<Id>,
+    pub(crate) approval: Option<Id>,
+}
+
+impl Change {
+    /// Returns the past-tense verb used in log entries and feed events.
+    pub(crate) fn name(&self) -> &'static str {
+        match self {
+            Self::Invited(_) => "invited",
+            Self::Accepted => "accepted",
+            Self::Declined => "declined",
+            Self::Suspended(_) => "suspended",
+            Self::Resumed => "resumed",
+            Self::Revoked => "revoked",
+            Self::Policy(_) => "policy_changed",
+            Self::Paid(_) => "paid",
+            Self::Refused(..) => "refused",
+            Self::Requested(..) => "requested",
+            Self::Decided(_, decision) => decision.name(),
+        }
+    }
+
+    pub(crate) fn spend(&self) -> Option<&Spend> {
+        match self {
+            Self::Paid(it)
+            | Self::Refused(it, _)
+            | Self::Requested(it, _)
+            | Self::Decided(it, _) => Some(it),
+            _ => None,
+        }
+    }
+
+    /// Names the setting that this change overwrites, if any.
+    pub(crate) fn setting(&self) -> Option<&'static str> {
+        match self {
+            Self::Suspended(_) | Self::Resumed => Some("mandate suspension"),
+            Self::Policy(_) => Some("mandate policy"),
+            _ => None,
+        }
+    }
+}
+
+impl Entry {
+    /// Returns the time in Unix seconds.
+    pub(crate) fn at(&self) -> u64 {
+        self.at_micros / 1_000_000
+    }
+
+    pub(crate) fn insert_stmt(&self, mandate: &Mandate) -> Result<SqlStatement, StoreError> {
+        let tie_breaker = derive_id(&[b"log", &codec::encode(&self.change)]);
+        LOG.adding(&key(&self.mandate, self.at_micros, tie_breaker), Some(mandate.spender), self)
+    }
+}
+
+fn key(mandate: &Id, at_micros: u64, tie_breaker: Id) -> Vec<u8> {
+    [&mandate[..], &(!at_micros).to_be_bytes(), &tie_breaker].concat()
+}
+
+/// Returns a page of entries older than `before` (Unix microseconds), newest first.
+pub(crate) fn page(
+    db: &dyn Database,
+    mandate: &Mandate,
+    before: Option<u64>,
+) -> Result<Vec<Entry>, StoreError> {
+    let after = key(&mandate.id, before.unwrap_or(u64::MAX), [u8::MAX; 16]);
+    let found = LOG.about_after(db, &mandate.spender, &after)?.into_iter();
+    Ok(found.take_while(|it| it.mandate == mandate.id).take(PAGE_ENTRIES).collect())
+}

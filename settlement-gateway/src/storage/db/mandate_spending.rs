@@ -1,0 +1,116 @@
+//! Daily totals of mandates. Posted payments are projected from the journal, so a restore cannot
+//! reset a total. Payments in flight are reservations in one row per mandate, which gateways update
+//! by compare-and-swap.
+
+use super::Database;
+use super::collections::Collection;
+use super::mandate_log::Spend;
+use super::mandates::{Id, Mandate, derive_id};
+use super::rows::SqlStatement;
+use crate::base::policy::Refusal;
+use crate::storage::journal::StoreError;
+use hundi_risk::DAY;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+/// Indexed by mandate and UTC day.
+const POSTED: Collection<Debit> = Collection::of("mandate payment");
+const RESERVED: Collection<Reservations> = Collection::of("mandate reservations");
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Debit {
+    pub(crate) reference: Id,
+    pub(crate) minor: u64,
+    pub(crate) at: u64,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+struct Reservations {
+    /// Increases with every change, so that a swap fails if a reservation came and went meanwhile.
+    version: u64,
+    /// Each attempt has a random ID, so that a failed retry cannot release a concurrent one.
+    attempts: Vec<(Id, Debit)>,
+}
+
+fn bucket(mandate: &Id, utc_day: u64) -> Id {
+    derive_id(&[b"day", mandate, &utc_day.to_be_bytes()])
+}
+
+pub(super) fn insert_stmt(
+    mandate: &Id,
+    at: u64,
+    spend: &Spend,
+) -> Result<SqlStatement, StoreError> {
+    let debit = Debit { reference: spend.reference, minor: spend.minor, at };
+    POSTED.adding(&[*mandate, spend.reference].concat(), Some(bucket(mandate, at / DAY)), &debit)
+}
+
+/// Returns the reference and amount of each payment posted or reserved during `day`. Read
+/// `reserved` first: a reservation is released only after its payment was projected.
+fn debits(
+    db: &dyn Database,
+    mandate: &Id,
+    day: &Range<u64>,
+    reserved: &Reservations,
+) -> Result<BTreeSet<(Id, u64)>, StoreError> {
+    let mut all: Vec<Debit> = reserved.attempts.iter().map(|(_, debit)| *debit).collect();
+    for utc_day in day.start / DAY..=day.end / DAY {
+        all.extend(POSTED.about(db, &bucket(mandate, utc_day))?);
+    }
+    Ok(all.iter().filter(|it| day.contains(&it.at)).map(|it| (it.reference, it.minor)).collect())
+}
+
+fn sum(debits: &BTreeSet<(Id, u64)>) -> u64 {
+    debits.iter().map(|(_, minor)| *minor).fold(0, u64::saturating_add)
+}
+
+/// Returns the total posted or reserved during `day`, a range of Unix seconds.
+pub(crate) fn total(db: &dyn Database, mandate: &Id, day: &Range<u64>) -> Result<u64, StoreError> {
+    let reserved = RESERVED.get(db, mandate)?.unwrap_or_default();
+    Ok(sum(&debits(db, mandate, day, &reserved)?))
+}
+
+/// Atomically checks a payment against the caps and adds it to the day's total.
+pub(crate) fn reserve(
+    db: &dyn Database,
+    mandate: &Mandate,
+    day: &Range<u64>,
+    (attempt, debit): (Id, Debit),
+) -> Result<Result<(), Refusal>, StoreError> {
+    loop {
+        let current =
+            RESERVED.add(db, &mandate.id, Some(mandate.spender), Reservations::default())?;
+        let mut others = debits(db, &mandate.id, day, &current)?;
+        others.remove(&(debit.reference, debit.minor));
+        if let Err(refusal) = mandate.policy.check_caps(debit.minor, sum(&others)) {
+            return Ok(Err(refusal));
+        }
+        // Drop what crashed requests left behind on earlier days.
+        let mut new = current.retaining(|(_, it)| it.at.saturating_add(DAY) >= day.start);
+        new.attempts.push((attempt, debit));
+        let stored = RESERVED.swap(db, &mandate.id, &current, &new)?;
+        if stored.is_some_and(|it| it.attempts.contains(&(attempt, debit))) {
+            return Ok(Ok(()));
+        }
+    }
+}
+
+/// Removes the reservation of an attempt that was rejected, or posted and projected.
+pub(crate) fn release(db: &dyn Database, mandate: &Id, attempt: Id) -> Result<(), StoreError> {
+    let mut stored = RESERVED.get(db, mandate)?;
+    while let Some(current) = stored.filter(|it| it.attempts.iter().any(|(id, _)| *id == attempt)) {
+        stored =
+            RESERVED.swap(db, mandate, &current, &current.retaining(|(id, _)| *id != attempt))?;
+    }
+    Ok(())
+}
+
+impl Reservations {
+    fn retaining(&self, keep: impl Fn(&(Id, Debit)) -> bool) -> Self {
+        Self {
+            version: self.version.wrapping_add(1),
+            attempts: self.attempts.iter().copied().filter(keep).collect(),
+        }
+    }
+}

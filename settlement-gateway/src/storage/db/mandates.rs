@@ -1,0 +1,232 @@
+//! Mandates: a supervisor's policy for a spender. In a delegation the spender pays from the
+//! supervisor's account; a minor pays from their own.
+//!
+//! All rows here are projected from the journal and contain no personal data.
+
+pub(crate) use crate::dto::mandates::Kind;
+
+use super::collections::Collection;
+use super::mandate_log::{Change, Entry, Spend};
+use super::rows::SqlStatement;
+use super::{Database, customer_details, mandate_spending, payment_approvals};
+use crate::base::policy::Policy;
+use crate::dto::mandates::{Party, Suspension, Via};
+use crate::storage::journal::StoreError;
+use borsh::{BorshDeserialize, BorshSerialize};
+use hundi_journal::account::CustomerId;
+use hundi_journal::hold::EscrowId;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+pub(crate) type Id = [u8; 16];
+
+const MANDATES: Collection<Mandate> = Collection::of("mandate");
+/// Mandate IDs, indexed by the account of either party.
+const BY_ACCOUNT: Collection<Id> = Collection::of("mandate party");
+/// The reference and delegation of each delegated payment, indexed by reference.
+const DELEGATED: Collection<(Id, Id)> = Collection::of("delegated payment");
+const CATEGORIES: Collection<u16> = Collection::of("merchant category");
+
+/// The time allowed for accepting an invitation, in seconds.
+const INVITATION_SECONDS: u64 = 7 * 86_400;
+
+/// Stored in the journal: do not change or reorder the fields.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+pub(crate) struct Mandate {
+    pub(crate) id: Id,
+    pub(crate) kind: Kind,
+    pub(crate) supervisor: Id,
+    pub(crate) spender: Id,
+    pub(crate) currency: String,
+    pub(crate) policy: Policy,
+    pub(crate) is_mandatory: bool,
+    pub(crate) created_at: u64,
+    pub(crate) accepted_at_micros: Option<u64>,
+    pub(crate) suspension: Option<Suspension>,
+    pub(crate) is_declined: bool,
+    pub(crate) is_revoked: bool,
+}
+
+impl Mandate {
+    /// Whether it was accepted and has not ended.
+    pub(crate) fn is_in_force(&self) -> bool {
+        self.accepted_at_micros.is_some() && !self.has_ended()
+    }
+
+    pub(crate) fn is_active(&self) -> bool {
+        self.is_in_force() && self.suspension.is_none()
+    }
+
+    pub(crate) fn has_ended(&self) -> bool {
+        self.is_declined || self.is_revoked
+    }
+
+    /// Whether it is in force or can still be accepted.
+    pub(crate) fn is_open(&self, now: u64) -> bool {
+        self.is_in_force()
+            || !self.has_ended() && now < self.created_at.saturating_add(INVITATION_SECONDS)
+    }
+
+    pub(crate) fn state(&self, now: u64) -> &'static str {
+        match self {
+            it if it.is_declined => "declined",
+            it if it.is_revoked => "revoked",
+            it if it.is_active() => "active",
+            it if it.is_in_force() => "suspended",
+            it if it.is_open(now) => "invited",
+            _ => "expired",
+        }
+    }
+}
+
+/// Derives an ID from `parts`, of which the first names its purpose.
+pub(crate) fn derive_id(parts: &[&[u8]]) -> Id {
+    let hash = blake3::derive_key("hundi 2026 mandate", &parts.concat());
+    std::array::from_fn(|at| hash[at])
+}
+
+pub(crate) fn find(db: &dyn Database, id: &Id) -> Result<Option<Mandate>, StoreError> {
+    MANDATES.get(db, id)
+}
+
+/// Lists the mandates to which any of `accounts` is a party, in no particular order.
+pub(crate) fn of_accounts(
+    db: &dyn Database,
+    accounts: &[CustomerId],
+) -> Result<Vec<Mandate>, StoreError> {
+    let mut ids = Vec::new();
+    for account in accounts {
+        ids.extend(BY_ACCOUNT.about(db, &account.0)?);
+    }
+    ids.sort_unstable();
+    ids.dedup();
+    MANDATES.about_any(db, &ids)
+}
+
+/// Returns the guardianship in force over the person who owns `account`. If a merge left several,
+/// one set up by staff wins, and then the oldest.
+pub(crate) fn guardianship(
+    db: &dyn Database,
+    account: &CustomerId,
+) -> Result<Option<Mandate>, StoreError> {
+    let own = person_accounts(db, account)?;
+    let binds = |it: &Mandate| {
+        it.kind == Kind::Minor && it.is_in_force() && own.contains(&CustomerId(it.spender))
+    };
+    let all = of_accounts(db, &own)?.into_iter().filter(binds);
+    Ok(all.min_by_key(|it| (!it.is_mandatory, it.accepted_at_micros, it.id)))
+}
+
+/// Lists the accounts of the person who owns `account`, including it even if its name was lost.
+pub(crate) fn person_accounts(
+    db: &dyn Database,
+    account: &CustomerId,
+) -> Result<Vec<CustomerId>, StoreError> {
+    let mut all = customer_details::accounts(db, account)?;
+    if !all.contains(account) {
+        all.push(*account);
+    }
+    Ok(all)
+}
+
+pub(crate) fn party(db: &dyn Database, account: Id) -> Result<Party, StoreError> {
+    let name = db.account(&CustomerId(account))?.map(|row| row.name).unwrap_or_default();
+    Ok(Party { account: CustomerId(account).to_string(), name })
+}
+
+/// Returns the delegation under which a payment was made, if any.
+pub(crate) fn delegation_of(
+    db: &dyn Database,
+    reference: &Id,
+) -> Result<Option<Mandate>, StoreError> {
+    DELEGATED.get(db, reference)?.map_or(Ok(None), |(_, id)| find(db, &id))
+}
+
+/// Returns the parties to those of the payments that a delegate made, by reference.
+pub(crate) fn via(db: &dyn Database, references: &[Id]) -> Result<BTreeMap<Id, Via>, StoreError> {
+    let mut by_mandate = BTreeMap::<Id, Vec<Id>>::new();
+    for (reference, id) in DELEGATED.about_any(db, references)? {
+        by_mandate.entry(id).or_default().push(reference);
+    }
+    let mut found = BTreeMap::new();
+    for (id, references) in by_mandate {
+        let Some(mandate) = find(db, &id)? else { continue };
+        let via = Via {
+            delegation: CustomerId(id).to_string(),
+            owner_name: party(db, mandate.supervisor)?.name,
+            delegate_name: party(db, mandate.spender)?.name,
+        };
+        found.extend(references.into_iter().map(|it| (it, via.clone())));
+    }
+    Ok(found)
+}
+
+/// Returns an account's merchant category code.
+pub(crate) fn category(db: &dyn Database, account: &CustomerId) -> Result<Option<u16>, StoreError> {
+    CATEGORIES.get(db, &account.0)
+}
+
+pub(crate) fn category_stmts(
+    account: &CustomerId,
+    mcc: Option<u16>,
+) -> Result<Vec<SqlStatement>, StoreError> {
+    let added = mcc.map(|mcc| CATEGORIES.adding(&account.0, Some(account.0), &mcc)).transpose()?;
+    Ok([CATEGORIES.forgetting(&account.0)].into_iter().chain(added).collect())
+}
+
+/// Builds the statements that log and apply a change. Applying it again has no effect.
+pub(crate) fn apply_stmts(
+    db: &dyn Database,
+    entry: &Entry,
+) -> Result<Vec<SqlStatement>, StoreError> {
+    let id = entry.mandate;
+    if let Change::Invited(new) = &entry.change {
+        let index = |account: Id| BY_ACCOUNT.adding(&[account, id].concat(), Some(account), &id);
+        return Ok(vec![
+            MANDATES.adding(&id, Some(id), new)?,
+            index(new.supervisor)?,
+            index(new.spender)?,
+            entry.insert_stmt(new)?,
+        ]);
+    }
+    let Some(before) = find(db, &id)? else { return Ok(Vec::new()) };
+    let (mut mandate, mut statements) = (before.clone(), vec![entry.insert_stmt(&before)?]);
+    match &entry.change {
+        // Of an acceptance and a concurrent decline, the first in the journal wins.
+        Change::Accepted | Change::Declined
+            if before.is_declined || before.accepted_at_micros.is_some() =>
+        {
+            return Ok(Vec::new());
+        }
+        Change::Accepted => mandate.accepted_at_micros = Some(entry.at_micros),
+        Change::Declined => mandate.is_declined = true,
+        Change::Revoked => mandate.is_revoked = true,
+        Change::Suspended(cause) => mandate.suspension = Some(*cause),
+        Change::Resumed => mandate.suspension = None,
+        Change::Policy(policy) => mandate.policy.clone_from(policy),
+        Change::Paid(spend) => {
+            statements.push(mandate_spending::insert_stmt(&id, entry.at(), spend)?);
+            if let Some(approval) = spend.approval {
+                statements.push(payment_approvals::PAYMENTS.adding(
+                    &approval,
+                    None,
+                    &spend.reference,
+                )?);
+            }
+            if mandate.kind == Kind::Delegation {
+                // A payment that is held for review reaches its payee under a second reference.
+                for it in [spend.reference, EscrowId::new(&spend.reference, 0).sum()] {
+                    statements.push(DELEGATED.adding(&it, Some(it), &(it, id))?);
+                }
+            }
+        }
+        Change::Decided(Spend { reference: approval, .. }, decision) => {
+            statements.push(payment_approvals::DECISIONS.adding(approval, None, decision)?);
+        }
+        Change::Invited(_) | Change::Refused(..) | Change::Requested(..) => {}
+    }
+    if mandate != before {
+        statements.extend([MANDATES.forgetting(&id), MANDATES.adding(&id, Some(id), &mandate)?]);
+    }
+    Ok(statements)
+}

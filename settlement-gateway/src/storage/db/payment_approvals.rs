@@ -1,0 +1,73 @@
+//! Payments that wait for a supervisor's approval. The request is stored only in the database,
+//! because it holds no money. The decision and the payment are projected from the journal.
+
+use super::Database;
+use super::collections::Collection;
+use super::mandate_log::Spend;
+use super::mandates::Id;
+use crate::storage::journal::StoreError;
+use borsh::{BorshDeserialize, BorshSerialize};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+/// Indexed by the spender's account.
+pub(crate) const APPROVALS: Collection<Approval> = Collection::of("payment approval");
+pub(crate) const DECISIONS: Collection<Decision> = Collection::of("payment approval decision");
+/// The reference of the payment made under each approval.
+pub(crate) const PAYMENTS: Collection<Id> = Collection::of("payment approval payment");
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Approval {
+    /// The ID derived from the spender's idempotency key.
+    pub(crate) id: Id,
+    pub(crate) mandate: Id,
+    /// The account of the spender's that was logged in.
+    pub(crate) requester: Id,
+    /// The body of the payment request, which runs again once it is approved.
+    pub(crate) request: Value,
+    pub(crate) payee: Id,
+    pub(crate) amount_minor: u64,
+    pub(crate) memo: Option<String>,
+    pub(crate) reason: String,
+    pub(crate) created_at: u64,
+    pub(crate) expires_at: u64,
+    /// The error code with which the approved payment failed.
+    pub(crate) failure: Option<String>,
+}
+
+impl Approval {
+    pub(crate) fn spend(&self) -> Spend {
+        Spend {
+            reference: self.id,
+            minor: self.amount_minor,
+            payee: Some(self.payee),
+            approval: Some(self.id),
+        }
+    }
+}
+
+/// Stored in the journal: only append variants.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
+)]
+pub(crate) enum Decision {
+    Approved,
+    Declined,
+    Cancelled,
+    Expired,
+}
+
+impl Decision {
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Approved => "approved",
+            Self::Declined => "declined",
+            Self::Cancelled => "cancelled",
+            Self::Expired => "expired",
+        }
+    }
+}
+
+pub(crate) fn find(db: &dyn Database, id: &Id) -> Result<Option<Approval>, StoreError> {
+    APPROVALS.get(db, id)
+}
