@@ -14,6 +14,7 @@ export const FORMS = {
   "accounts-links": ["other"], "accounts-export": [], "accounts-merge": ["other"], "accounts-erase": [], "accounts-pause": [], "accounts-resume": [],
   "accounts-village": ["box", "payments", "days"], "switches-off": ["way", "group", "notice"], "switches-on": [],
   "accounts-dispute": ["note", "payment"], "accounts-flag": ["note", "payment"], "accounts-place": ["place"], "risk-rule": ["action", "threshold", "above"], "risk-use": [],
+  "accounts-category": ["mcc"], "accounts-guardian": ["guardian"],
   "reviews-clear": [], "reviews-confirm": [], "reviews-release": [], "reviews-refuse": [],
   vouchers: ["count", "each_minor", "last_day"], "vouchers-stop": [], "vouchers-void": [], "holds-void": [],
   "keys-end": [], "webhooks-replay": [], "webhooks-remove": [],

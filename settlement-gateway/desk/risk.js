@@ -4,6 +4,7 @@ import { html } from "/page/vendor/preact.js";
 import { whyLimit } from "/page/why.js";
 import { at, to } from "/desk/address.js";
 import { useData } from "/desk/data.js";
+import { Mandates } from "/desk/mandates.js";
 import { Customer, deviceName } from "/desk/owner.js";
 import { Do, Facts, Moment, Offer, given } from "/desk/parts.js";
 import { Table } from "/desk/table.js";
@@ -59,5 +60,6 @@ export function Risk({ owner }) {
       ${risk.devices.length > 0 && html`<p class="soft">${say("limit-stays")}</p>`}
       <p class="buttons"><${Offer} kind="accounts-dispute" account=${account} /><${Offer} kind="accounts-flag" account=${account} /><${Offer} kind="accounts-place" account=${account} place=${risk.place} /></p>
       <h2>${say("screen-reviews")}</h2><${ReviewList} account=${account} />
+      <${Mandates} account=${account} />
       <h2>${say("points")}</h2><p class="soft">${say("about-points")}</p><${Table} label=${say("points")} rows=${rows(risk)} columns=${columns} plain />`)}`;
 }
