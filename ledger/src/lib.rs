@@ -36,6 +36,7 @@
 extern crate alloc;
 
 pub mod ask;
+pub mod bank_receipt;
 pub mod body;
 pub mod codec;
 pub mod found;

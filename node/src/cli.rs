@@ -5,6 +5,7 @@ mod join;
 mod limit;
 mod mesh;
 mod page;
+mod receipt;
 mod run;
 mod setup;
 mod village;
@@ -37,7 +38,7 @@ pub(crate) struct Args {
 /// Headings of the command list in `--help`.
 pub(crate) const GROUPS: &Groups = &[
     ("Setup", &["join", "init", "run", "id"]),
-    ("Payments", &["pay", "request", "refund", "balance", "history", "account", "page"]),
+    ("Payments", &["pay", "request", "receipt", "refund", "balance", "history", "account", "page"]),
     ("Offline limit", &["limit", "close"]),
     ("Mesh", &["status", "peers", "box", "export", "import"]),
 ];
@@ -94,6 +95,17 @@ enum Command {
         /// Time to wait for the payee's receipt [default: 2, or 30 when searching over Bluetooth].
         #[arg(long, value_name = "SECONDS")]
         wait: Option<u64>,
+    },
+    /// Accept or show the bank's receipt for an online payment.
+    ///
+    /// A payer's receipt code is verified without a network, and accepted once. Given a payment ID,
+    /// prints your own receipt for the payee to scan.
+    Receipt {
+        /// The payer's code (RECEIPT:…), or the ID of an online payment that you made.
+        code: String,
+        /// Accept the receipt only if it pays this request.
+        #[arg(long, value_name = "LINK")]
+        request: Option<String>,
     },
     /// Refund a received payment in full or in part.
     Refund {
@@ -199,6 +211,7 @@ fn with_client(client: &Client, command: Command) -> Result<Report, Failure> {
         Command::Refund { payment, amount, again } => {
             wallet::refund(client, &payment, amount.as_deref(), again)
         }
+        Command::Receipt { code, request } => receipt::receipt(client, &code, request),
         Command::Close => wallet::close(client),
         Command::Balance => wallet::balance(client),
         Command::Limit { amount } => limit::limit(client, amount.as_deref()),

@@ -10,6 +10,11 @@ use std::path::Path;
 /// By number: what a terminal calls white is often grey.
 const BLACK_ON_WHITE: &str = "\u{1b}[38;5;16;48;5;231m";
 const PLAIN: &str = "\u{1b}[0m";
+/// The assumed width of output that is piped or redirected.
+const COLUMNS: usize = 80;
+/// The standard quiet zone around a code, in modules, and the least that it is narrowed to.
+const MARGIN: usize = 4;
+const MARGIN_MIN: usize = 2;
 
 /// A code of two modules to a character, dark on light whatever the terminal's colours.
 ///
@@ -28,20 +33,25 @@ pub fn for_terminal(text: &str) -> Result<String, QrError> {
 /// # Errors
 /// As [`for_terminal`].
 pub fn for_reader(text: &str, dir: &Path) -> Result<String, QrError> {
-    let columns = terminal_size::terminal_size().map(|(width, _)| usize::from(width.0));
-    match columns.filter(|_| std::io::stdout().is_terminal()) {
-        // A file has no colours.
-        None => for_terminal(text),
-        Some(columns) => in_columns(text, columns, dir),
-    }
+    let is_terminal = std::io::stdout().is_terminal();
+    let measured = terminal_size::terminal_size().filter(|_| is_terminal).map(|(width, _)| usize::from(width.0));
+    let declared = || std::env::var("COLUMNS").ok()?.parse().ok().filter(|it: &usize| *it > 0);
+    in_columns(text, measured.or_else(declared).unwrap_or(COLUMNS), is_terminal, dir)
 }
 
-fn in_columns(text: &str, columns: usize, dir: &Path) -> Result<String, QrError> {
+fn in_columns(text: &str, columns: usize, has_colours: bool, dir: &Path) -> Result<String, QrError> {
     let code = QrCode::with_error_correction_level(text, EcLevel::L)?;
-    let picture = code.render::<unicode::Dense1x2>().build();
-    let width = picture.lines().map(|line| line.chars().count()).max().unwrap_or(0);
-    if width <= columns {
-        let line = |line: &str| format!("{BLACK_ON_WHITE}{line}{PLAIN}");
+    let margin = (columns.saturating_sub(code.width()) / 2).min(MARGIN);
+    if margin >= MARGIN_MIN {
+        let (picture, start, end) = if has_colours {
+            (code.render::<unicode::Dense1x2>().build(), BLACK_ON_WHITE, PLAIN)
+        } else {
+            (for_terminal(text)?, "", "")
+        };
+        let line = |line: &str| {
+            let modules = line.chars().skip(MARGIN - margin).take(code.width() + 2 * margin);
+            format!("{start}{}{end}", modules.collect::<String>())
+        };
         return Ok(picture.lines().map(line).collect::<Vec<_>>().join("\n"));
     }
     let file = dir.join("code.svg");
@@ -68,11 +78,22 @@ mod tests {
     use super::*;
 
     #[test]
+    fn the_margin_narrows_before_a_line_wraps() {
+        let dir = tempfile::tempdir().unwrap();
+        // This code has 21 modules.
+        for (columns, width) in [(80, 29), (28, 27), (25, 25)] {
+            let picture = in_columns("HUNDI:ABC", columns, false, dir.path()).unwrap();
+            assert!(picture.lines().all(|line| line.chars().count() == width), "{picture}");
+        }
+        assert!(in_columns("HUNDI:ABC", 24, false, dir.path()).unwrap().contains("code.svg"));
+    }
+
+    #[test]
     fn a_code_that_is_wider_than_the_window_is_a_picture() {
         let dir = tempfile::tempdir().unwrap();
-        let fits = in_columns("HUNDI:ABC", 40, dir.path()).unwrap();
+        let fits = in_columns("HUNDI:ABC", 40, true, dir.path()).unwrap();
         assert!(fits.lines().all(|it| it.starts_with(BLACK_ON_WHITE) && it.ends_with(PLAIN)));
-        let wide = in_columns(&"HUNDI:ABC".repeat(40), 40, dir.path()).unwrap();
+        let wide = in_columns(&"HUNDI:ABC".repeat(40), 40, true, dir.path()).unwrap();
         assert!(wide.contains("code.svg") && wide.lines().count() == 1, "{wide}");
         assert!(std::fs::read_to_string(dir.path().join("code.svg")).unwrap().contains("<svg"));
     }

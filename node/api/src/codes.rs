@@ -35,5 +35,39 @@ pub struct ScanProgress {
     pub of: usize,
 }
 
+/// The bank's signed receipt for an online payment (`GET /v1/payments/ID/receipt` at the bank).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
+pub struct ReceiptCode {
+    /// Text to show to the payee as a QR code.
+    pub code: String,
+    /// Amount credited to the payee, in minor units. For a share, this is the whole bill.
+    pub amount_minor: u64,
+    /// ISO 4217 currency code.
+    pub currency: String,
+}
+
+/// An online payment to this device's account, proven by a receipt (`POST /v1/receipts/verify`).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
+pub struct VerifiedReceipt {
+    /// Payment ID, as in the bank's list. A receipt can be shown again: count each ID once.
+    pub payment: String,
+    /// Amount in minor units.
+    pub amount_minor: u64,
+    /// ISO 4217 currency code.
+    pub currency: String,
+    /// Posting time by the bank's clock, in Unix seconds.
+    pub time: u64,
+    /// Seconds since then.
+    pub age_s: u64,
+    /// The payer's name.
+    pub name: Option<String>,
+    /// ID of the single-use request that was paid, if any.
+    pub request: Option<String>,
+    /// Whether that request is still open on this device, and the amount covers it.
+    pub pays_request: bool,
+}
+
 #[doc(hidden)]
 pub use self::ScanProgress as Heard;

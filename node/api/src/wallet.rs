@@ -116,7 +116,7 @@ pub struct Payment {
     pub name: Option<String>,
     /// Note attached to the payment.
     pub memo: String,
-    /// Signing time claimed by the payer, in Unix seconds.
+    /// Time at which this device signed or first received the payment, in Unix seconds.
     pub time: u64,
     /// Deadline for the payment to reach the payer's bank, in Unix seconds.
     #[serde(default)]

@@ -18,6 +18,7 @@ pub mod origin;
 mod parts;
 pub mod pasted;
 mod reason;
+mod receipts;
 pub mod routes;
 pub mod vouchers;
 pub mod wallet;

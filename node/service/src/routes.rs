@@ -1,8 +1,9 @@
 //! Wallet API route table. A route added here is served by both the daemon and the browser wallet.
 
 use crate::wallet::Order;
-use crate::{Refusal, codes, wallet};
+use crate::{Refusal, codes, receipts, wallet};
 use hundi_api::Typed;
+use hundi_api::codes::Code;
 use hundi_engine::Engine;
 use hundi_ledger::replica::Shelf;
 
@@ -84,6 +85,9 @@ pub fn all<D: Driver>(driver: D) -> D {
             codes::codes(it.engine, it.shelf, it.at)
         })
         .own("/v1/codes", "Submit a scanned QR code", DriverRoute::Code)
+        .find("/v1/receipts/verify", "Verify a bank's receipt code", |it, code: Code| {
+            receipts::verify(it.engine, &code.text, it.now)
+        })
         .change("/v1/refunds", "Refund all or part of a payment", |_, body| wallet::refund(body))
         .change("/v1/recall", "Move offline funds back to the account", |_, body| {
             wallet::recall(&body)

@@ -392,7 +392,8 @@ fn row(view: &PaymentView) -> Payment {
         counterparty: view.party.filter(|_| !view.is_recall).map(|party| party.to_string()),
         name: view.name.clone(),
         memo: view.memo.clone(),
-        time: view.signed_at.into(),
+        // The payer's clock must not decide on which day the payee files a sale.
+        time: if view.outgoing { view.signed_at } else { view.first_at }.into(),
         claim_until: view.claim_until.into(),
         sequence: view.sequence,
         asked_minor: match view.purpose {

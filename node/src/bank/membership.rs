@@ -1,6 +1,7 @@
 //! A device's stored relationship with its bank (`bank.json`), and the requests that change it.
 
 use super::BankClient;
+use super::time_jumps::Setting;
 use crate::daemon::Clock;
 use crate::home::{Home, HomeError};
 use hundi_api::Problem;
@@ -25,6 +26,8 @@ const ROUND_TRIP_MS_MAX: u64 = 30_000;
 pub(super) struct Stored {
     pub(super) enrolment: Enrolment,
     pub(super) clock_ahead_ms: i64,
+    #[serde(default)]
+    clock_setting: Option<Setting>,
     /// Names of the village boxes to connect to.
     pub(super) boxes: Vec<String>,
     page_port: Option<u16>,
@@ -71,11 +74,16 @@ impl Membership {
         let mut stored = Stored::read(&home)?.unwrap_or(Stored {
             enrolment: Enrolment::new(String::new()),
             clock_ahead_ms: 0,
+            clock_setting: None,
             boxes: Vec::new(),
             page_port: None,
             vouchers: BTreeMap::new(),
         });
         client.origin().clone_into(&mut stored.enrolment.origin);
+        let ahead_s = stored.clock_ahead_ms / 1_000;
+        if stored.clock_setting.take_if(|it| !it.still_applies(&Setting::now(), ahead_s)).is_some() {
+            stored.clock_ahead_ms = 0;
+        }
         let (network, clock) = (home.network()?.id(), Clock::default());
         clock.set_ahead_ms(stored.clock_ahead_ms);
         Ok(Self { home, keys, client, network, clock, stored: Mutex::new(stored) })
@@ -168,10 +176,14 @@ impl Membership {
         if now_ms.abs_diff(sent_ms) > ROUND_TRIP_MS_MAX {
             return Err(self.client.unreachable("timed out"));
         }
-        let Some(ahead_ms) = enrolment::new_clock_offset(stored_ms, now_ms, bank.now_ms) else {
+        let changed = enrolment::new_clock_offset(stored_ms, now_ms, bank.now_ms);
+        if changed.is_none() && (stored_ms == 0 || self.stored().clock_setting.is_some()) {
             return Ok(());
-        };
-        self.update(|stored| stored.clock_ahead_ms = ahead_ms)
+        }
+        self.update(|stored| {
+            stored.clock_ahead_ms = changed.unwrap_or(stored_ms);
+            stored.clock_setting = Some(Setting::now());
+        })
     }
 
     /// Records whom a bound voucher is signed over to, before the signature is released. A second

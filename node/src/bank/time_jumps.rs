@@ -1,6 +1,7 @@
 //! Detects sleep and changes of the system clock, neither of which tokio's timers notice.
 
 use rustix::time::{ClockId, clock_gettime};
+use serde::{Deserialize, Serialize};
 
 /// After this much sleep a keep-alive is overdue, and the peer has probably closed the link.
 const SLEEP_S_MAX: i64 = 50;
@@ -38,9 +39,54 @@ impl Reading {
     }
 }
 
+/// The clock setting for which an offset was measured. It is stored with the offset, to detect a
+/// change of the clock while the daemon was stopped.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Setting {
+    boot_id: Option<String>,
+    booted_at_s: i64,
+    wall_s: i64,
+}
+
+impl Setting {
+    pub(super) fn now() -> Self {
+        Self {
+            boot_id: std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok(),
+            booted_at_s: Reading::now().booted_at_s,
+            wall_s: clock_gettime(ClockId::Realtime).tv_sec,
+        }
+    }
+
+    /// Whether an offset of `ahead_s` still applies. A reboot hides how much time has passed, so
+    /// the offset is then dropped if the clock may have been corrected: an owner can fix a wrong
+    /// clock, but not a wrong offset.
+    pub(super) fn still_applies(&self, now: &Self, ahead_s: i64) -> bool {
+        let is_unchanged = now.booted_at_s.abs_diff(self.booted_at_s) <= STEP_S_MAX.unsigned_abs();
+        if is_unchanged || self.boot_id.is_some() && self.boot_id == now.boot_id {
+            return is_unchanged;
+        }
+        now.wall_s >= self.wall_s && now.wall_s < self.wall_s.saturating_sub(ahead_s)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_offset_does_not_outlive_a_clock_change_between_runs() {
+        let setting = |boot: &str, booted_at_s, wall_s| Setting { boot_id: Some(boot.to_owned()), booted_at_s, wall_s };
+        for (now, ahead_s, applies) in [
+            (setting("a", 5, 90_000), -3_600, true),
+            (setting("a", 3_600, 3_800), -3_600, false),
+            (setting("a", -3_600, 90_000), 3_600, false),
+            (setting("b", 200, 300), -3_600, true),
+            (setting("b", 3_800, 3_900), -3_600, false),
+            (setting("b", -3_400, -3_300), 3_600, false),
+        ] {
+            assert_eq!(setting("a", 0, 100).still_applies(&now, ahead_s), applies, "{}", now.booted_at_s);
+        }
+    }
 
     #[test]
     fn sleep_adds_up_but_drift_does_not() {

@@ -29,6 +29,8 @@ const ENTRIES_MAX: usize = 100_000;
 const LOOKUPS_PER_MINUTE: NonZeroU32 = NonZeroU32::new(30).unwrap();
 /// Rate limit on a customer's minor updates, such as device labels. Each one is a disk write.
 const UPDATES_PER_MINUTE: NonZeroU32 = NonZeroU32::new(30).unwrap();
+/// Rate limit on a customer's receipt codes. Each is a signature, possibly by an HSM.
+const RECEIPTS_PER_MINUTE: NonZeroU32 = NonZeroU32::new(60).unwrap();
 /// Rate limit on recording a customer's declined payments. Each record is stored for months.
 const REFUSALS_PER_HOUR: NonZeroU32 = NonZeroU32::new(30).unwrap();
 /// Gateway-wide rate limit on sign-ups from legacy apps. Each can open an account, which
@@ -99,6 +101,7 @@ pub(crate) struct CustomerCache {
     pub(crate) totals: TtlCache<CustomerId, Totals>,
     sign_ups: Limiter,
     refusals: Limiter,
+    receipts: Limiter,
     lookups: Limiter,
     updates: Limiter,
 }
@@ -128,6 +131,7 @@ impl CustomerCache {
             totals: TtlCache::new(TOTALS_TTL, clock),
             sign_ups: limiter(Quota::per_hour(SIGN_UPS_PER_HOUR)),
             refusals,
+            receipts: limiter(Quota::per_minute(RECEIPTS_PER_MINUTE)),
             lookups,
             updates: labels,
         }
@@ -136,6 +140,11 @@ impl CustomerCache {
     /// Counts a declined payment and returns whether the rate limit allows recording it.
     pub(crate) fn may_record_refusal(&self, who: &str) -> bool {
         check_rate(&self.refusals, who, "").is_ok()
+    }
+
+    /// Fails if the customer has exceeded the rate limit on receipt codes.
+    pub(crate) fn check_receipt_rate(&self, who: &str) -> Result<(), Problem> {
+        check_rate(&self.receipts, who, "you have requested too many receipts: try again in a minute")
     }
 
     /// Fails if the sign-up rate limit is exceeded.

@@ -10,6 +10,7 @@ mod online_history;
 pub(crate) mod pay;
 pub(crate) mod payees;
 pub(crate) mod payment_codes;
+pub(crate) mod receipt_codes;
 pub(crate) mod refunds;
 pub(crate) mod requests;
 pub(crate) mod split_bills;

@@ -18,7 +18,7 @@ use super::offline::{
     villages,
 };
 use super::payments::{
-    complaints, contacts, list, pay, refunds, requests, split_bills, sweep_rules,
+    complaints, contacts, list, pay, receipt_codes, refunds, requests, split_bills, sweep_rules,
 };
 use super::posting::{holds, kill_switches, lookup};
 use super::reports::{auditor_workbook, journal, reconciliation};
@@ -117,6 +117,7 @@ pub(crate) static CUSTOMER_COMMANDS: LazyLock<Vec<Command<CurrentCustomer>>> =
                     contacts::commands(),
                     pay::commands(),
                     mandates::pay::commands(),
+                    receipt_codes::commands(),
                     refunds::commands(),
                     requests::commands(),
                     split_bills::commands(),

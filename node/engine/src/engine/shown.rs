@@ -9,6 +9,7 @@ use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
 use hundi_ledger::id::{AuthorId, Hash, NetworkId, RequestId};
+use hundi_ledger::money::Amount;
 use hundi_ledger::replica::author::Author;
 use hundi_ledger::replica::{Key, Replica, Shelf};
 
@@ -133,6 +134,11 @@ impl Engine {
     /// expired, and standing or not accepted yet.
     pub fn awaits_payment(&self, request: &RequestId, now: u32) -> bool {
         self.wallet.as_ref().is_some_and(|wallet| wallet.awaits_payment(request, now))
+    }
+
+    /// The least amount that pays a request of this device, unless it is paid or withdrawn.
+    pub fn unpaid_amount(&self, request: &RequestId) -> Option<Amount> {
+        self.wallet.as_ref()?.unpaid_amount(request)
     }
 
     /// The sequence number of the newest payment of this device that has no answer of its payee yet,

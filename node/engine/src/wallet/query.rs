@@ -142,6 +142,12 @@ impl Wallet {
         held.is_some_and(|request| request.answered.is_none() && now <= request.expires)
     }
 
+    /// See [`crate::Engine::unpaid_amount`].
+    pub(crate) fn unpaid_amount(&self, request: &RequestId) -> Option<Amount> {
+        let open = self.requests.get(request).filter(|request| request.answered.is_none())?;
+        Some(open.amount.unwrap_or_default())
+    }
+
     /// The sequence number of the newest payment of this device that has no answer of its payee yet,
     /// and may still get one.
     pub(crate) fn awaits_answer(&self) -> Option<u32> {

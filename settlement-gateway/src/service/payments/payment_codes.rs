@@ -66,6 +66,13 @@ pub(crate) fn request(reference: &[u8; 16]) -> Option<RequestId> {
     (*beginning == REFERENCE_PREFIX).then_some(RequestId(*request))
 }
 
+/// Whether a payment's reference was derived from a single-use code of this device.
+pub(super) fn is_sale_of(payment: &[u8; 16], device: &PublicKey, paid: Amount) -> bool {
+    request(payment).is_some_and(|request| {
+        [Some(paid), None].into_iter().any(|amount| reference(device, &request, amount) == *payment)
+    })
+}
+
 /// Returns the database key that marks a payment code as withdrawn.
 fn withdrawal_key(payee: &PublicKey, request: &RequestId) -> [u8; 16] {
     reference(payee, request, None)

@@ -50,7 +50,7 @@ impl ShortCode {
 }
 
 /// Runs `work` with the bank's keys on a blocking thread, because it may wait for an HSM.
-async fn with_keys<T: Send + 'static>(
+pub(crate) async fn with_keys<T: Send + 'static>(
     app: &Service,
     work: impl FnOnce(&Keys) -> Result<T, Problem> + Send + 'static,
 ) -> Result<T, Problem> {
@@ -140,7 +140,7 @@ pub(super) async fn verify_short_code(
 /// Returns the epoch to put in signed vouchers and redemption outcomes: a counter that rises with
 /// each of the bank's status broadcasts. Fails while a fault has halted the ledger, because nothing
 /// may be signed then.
-async fn epoch(app: &Service) -> Result<u32, Problem> {
+pub(crate) async fn epoch(app: &Service) -> Result<u32, Problem> {
     app.bank
         .ask(|bank| bank.fault().is_none().then(|| bank.epoch()))
         .await?

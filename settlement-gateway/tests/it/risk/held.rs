@@ -62,6 +62,8 @@ async fn a_held_payment_is_released_once_and_can_be_given_back() {
         assert_eq!(two.pay("a", false).1["code"], "held", "200 says that the payee has it");
         let path = format!("/v1/payments/{}", text(&held["id"]));
         assert_eq!((two.asha.get(&path).0, two.ravi.get(&path).0), (200, 404));
+        let receipt = format!("/v1/payments/{}/receipt", text(&held["id"]));
+        assert_eq!((&two.asha.get(&receipt).1["code"], two.ravi.get(&receipt).0), (&json!("held"), 404));
         // Its terms name a share, which is no way round.
         let share =
             CustomerId(EscrowId::new(&text(&held["id"]).parse::<CustomerId>().unwrap().0, 0).share(0));
@@ -86,6 +88,7 @@ async fn a_held_payment_is_released_once_and_can_be_given_back() {
             ([9_300, 700], &json!([]))
         );
         assert_eq!(heard(&two.asha, &held), ["payment.held", "payment.released"]);
+        assert_eq!(two.asha.get(&receipt).1["code"], "no-wallet");
 
         let came =
             bank.read(&format!("/v1/accounts/{}/payments", two.accounts[1]))["payments"][0].clone();

@@ -1,6 +1,8 @@
 //! The Android app's library and a joined laptop, against a real gateway. Java, Bluetooth and the
 //! page are tested in `testnet/android`.
 
+mod till;
+
 use super::village::{BOXES, Street};
 use crate::until;
 use hundi_android::App;
