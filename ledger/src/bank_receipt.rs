@@ -111,7 +111,11 @@ pub fn encode(receipt: &Signed<BankReceipt>, certificate: Option<&Signed<Certifi
 ///
 /// # Errors
 /// See [`ReceiptError`].
-pub fn verify(text: &str, trust: &Trust, device: &AuthorId) -> Result<Signed<BankReceipt>, ReceiptError> {
+pub fn verify(
+    text: &str,
+    trust: &Trust,
+    device: &AuthorId,
+) -> Result<Signed<BankReceipt>, ReceiptError> {
     let network = trust.network().id();
     let (receipt, certificate) = decode(&network, text).ok_or(ReceiptError::Unreadable)?;
     let (mut trust, mut verifier) = (trust.clone(), Verifier::default());
@@ -119,7 +123,8 @@ pub fn verify(text: &str, trust: &Trust, device: &AuthorId) -> Result<Signed<Ban
         let verified = trust.verify_certificate(certificate, &mut verifier);
         trust.insert(verified.map_err(|_| ReceiptError::Forged)?);
     }
-    let receipt = trust.verify_record(receipt, &mut verifier).map_err(|_| ReceiptError::Forged)?.into_inner();
+    let receipt =
+        trust.verify_record(receipt, &mut verifier).map_err(|_| ReceiptError::Forged)?.into_inner();
     if receipt.bank != device.bank || !trust.honours(&*receipt) {
         return Err(ReceiptError::Forged);
     }
@@ -127,7 +132,10 @@ pub fn verify(text: &str, trust: &Trust, device: &AuthorId) -> Result<Signed<Ban
     is_payee.then_some(receipt).ok_or(ReceiptError::OtherPayee)
 }
 
-fn decode(network: &NetworkId, text: &str) -> Option<(Signed<BankReceipt>, Option<Signed<Certificate>>)> {
+fn decode(
+    network: &NetworkId,
+    text: &str,
+) -> Option<(Signed<BankReceipt>, Option<Signed<Certificate>>)> {
     let text = text.to_ascii_uppercase();
     // The message around a pasted code may contain the prefix as an ordinary word.
     text.split(PREFIX).skip(1).find_map(|rest| {

@@ -25,6 +25,7 @@ import { Asked, Confirm, Pay } from "/page/pay.js";
 import { isPayment, tellApart, waitsForPayee } from "/page/payment.js";
 import { People, Person, tellBank } from "/page/people.js";
 import { platform } from "/page/platform.js";
+import { CheckReceipt, ShowReceipt } from "/page/receipts.js";
 import { isPutAway, openSale, tellWithdrawn } from "/page/sale.js";
 import { LAZY_SCREENS } from "/page/screens.js";
 import { ShortCode, Taken } from "/page/taken.js";
@@ -43,7 +44,7 @@ const SAME_PURCHASE_S = 600;
 /** So long a line may take to come, or to come back, before anybody reads that there is none; milliseconds. */
 const AWAY_AFTER = 3000;
 
-const SCREENS = { Account, Again, Ask, Asked, Collect, Confirm, Detail, Digits, Evening, History, Home, Laptop, Limit, Lock, NewVoucher, Notify, Online, Pay, People, Person, Poster, Refund, ShortCode, Taken, Village, Voucher, Vouchers, Waiting, ...LAZY_SCREENS, ...platform.screens };
+const SCREENS = { Account, Again, Ask, Asked, CheckReceipt, Collect, Confirm, Detail, Digits, Evening, History, Home, Laptop, Limit, Lock, NewVoucher, Notify, Online, Pay, People, Person, Poster, Refund, ShortCode, ShowReceipt, Taken, Village, Voucher, Vouchers, Waiting, ...LAZY_SCREENS, ...platform.screens };
 
 /** Screens at which somebody waits for a payment. */
 const AWAITING = ["Ask", "Collect", "Poster", "Online"];

@@ -11,6 +11,7 @@ import { bankNow, called, sureness } from "/page/payment.js";
 import { useShare } from "/page/picture.js";
 import encodeQR from "/page/vendor/qr.js";
 import { platform } from "/page/platform.js";
+import { isReceipt, takeReceipt, tillLink } from "/page/receipts.js";
 import { begin, cancelled, end, noteCancelled, openSale, pays, takeBack } from "/page/sale.js";
 import { isShort, takeScanned } from "/page/taken.js";
 import { PaidInPart } from "/page/voucher-sale.js";
@@ -58,10 +59,10 @@ export function Ask({ own: phone, request, memo, whole, claims, payments, isAway
     <div class="middle"><div class="bill"><div class="stub">
         ${request.amount_minor ? html`<${Sum} minor=${request.amount_minor} currency=${request.currency} />` : html`<b>${say("any-sum")}</b>`}${memo && html`<p class="who">${memo}</p>`}
         <${PaidInPart} sale=${{ request, memo, whole }} claims=${claims} go=${go} /></div>
-        <${Code} text=${request.uri} kind="request" /></div>
+        <${Code} text=${tillLink(request.uri)} kind="request" /></div>
       <div role="status"><p class="lead">${say("hold")}</p><p class="soft small two-lines">${platform.requestHint?.(request, phone) ?? say(isAway && !isNear ? "hold-away" : "hold-online")}</p></div>
       <div class="links">${!request.amount_minor && html`<button class="text" onClick=${poster}>${say("poster")}</button>`}
-        <${Copy} key=${request.uri} text=${request.uri} label=${say("copy")} /></div></div>
+        <${Copy} key=${request.uri} text=${tillLink(request.uri)} label=${say("copy")} /></div></div>
     <${Dock}>${cancel}<${Scan} go=${go} /></${Dock}></section>`;
 }
 
@@ -75,12 +76,12 @@ export function Poster({ own: phone, request, memo, go }) {
   const title = own.name || memo || (own.payee && called(own));
   if (!title || spoken.length === 0) return html`<section class="screen" aria-busy="true"></section>`;
   const send = () => share.card("hundi-code", {
-    title: phone?.bank ?? "hundi", sum: title, code: encodeQR(request.uri, "raw", { ecc: "low", border: 1 }),
+    title: phone?.bank ?? "hundi", sum: title, code: encodeQR(tillLink(request.uri), "raw", { ecc: "low", border: 1 }),
     rows: [[say("poster-until", { day: date(request.expires) }), say("poster-how")]],
   });
   return html`<section class="screen poster">
     <div class="middle"><div class="bill"><div class="cover"><h1 class="name">${title}</h1><p>${own.name ? memo : memo && called(own)}</p></div>
-        <${Code} text=${request.uri} kind="request" /><div class="lead">${inAll("poster-how")}</div>
+        <${Code} text=${tillLink(request.uri)} kind="request" /><div class="lead">${inAll("poster-how")}</div>
         <div class="small">${inAll("poster-away")}${phone?.bank && html`<p><b>${phone.bank}</b></p>`}<p>${say("poster-until", { day: date(request.expires) })}</p></div></div>
       <button class="text" onClick=${() => go("Collect")}>${say("scan-payer")}</button><${Problem} text=${problem} /></div>
     <${Dock}><${Back} go=${go} /><button class="or" onClick=${send}>${say("poster-share")}</button><button class="do" onClick=${() => (platform.print ?? print)()}>${say("print")}</button></${Dock}></section>`;
@@ -90,11 +91,12 @@ export function Poster({ own: phone, request, memo, go }) {
 const last = {};
 
 /** Reads a payment, or its receipt, off the other phone's screen. */
-export function Collect({ own, balance, payments, received, go, look, scanned, isPayer, isForSale }) {
+export function Collect({ own, balance, payments, received, go, look, scanned, isPayer, isForSale, addScanned }) {
   const [part, setPart] = useState("");
   const read = async (text) => {
     if (isVoucher(text)) return takeScanned(text, { own, balance, go, isForSale });
     if (own && isShort(text)) return go("ShortCode", { typed: text.trim(), isForSale });
+    if (isReceipt(text)) return takeReceipt(text, { addScanned, received, go });
     if (!isPayment(text)) {
       // Whoever wanted to pay still may.
       if (isPayer) return go("Pay", { scanned: text });

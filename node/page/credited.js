@@ -5,6 +5,7 @@ import { useEffect, useMemo, useState } from "/page/vendor/preact.js";
 import { ask } from "/page/device.js";
 import { billOf } from "/page/groups.js";
 import { answer } from "/page/online.js";
+import { say } from "/page/words.js";
 
 /** Where the list is kept, and from when on the bank is asked for it the next time. */
 const [LISTED, SINCE] = ["listed", "listed-since"];
@@ -19,10 +20,14 @@ const AGAIN_S = 7 * 86_400;
 /** How the number of a request begins that is paid in parts. */
 const IN_PARTS = "707274";
 
+/** Where payments from scanned receipts are stored. Other windows add to them, so they are never cached. */
+const SCANNED = "scanned-receipts";
+const scanned = () => JSON.parse(localStorage.getItem(SCANNED) ?? "[]");
+
 let rows = JSON.parse(localStorage.getItem(LISTED) ?? "[]");
 let since = Number(localStorage.getItem(SINCE));
 
-export const forgetListed = () => [LISTED, SINCE].forEach((name) => localStorage.removeItem(name));
+export const forgetListed = () => [LISTED, SINCE, SCANNED].forEach((name) => localStorage.removeItem(name));
 
 function keep(all) {
   const text = JSON.stringify(all);
@@ -37,6 +42,24 @@ function keep(all) {
     // A full memory keeps the list of before: the bank has all of it.
   }
   return rows;
+}
+
+/** The scanned payments that are not in the bank's list. Both use the same ID, so each counts once. */
+function unreported(all) {
+  const reported = new Set(all.map((it) => it.ref));
+  return scanned().filter((it) => !reported.has(it.ref));
+}
+
+/** Stores a scanned payment and returns whether it is new. Throws if storage is full, because a replay would then go unnoticed. */
+function storeScanned(payment) {
+  const listed = JSON.parse(localStorage.getItem(LISTED) ?? "[]");
+  if ([...rows, ...listed, ...scanned()].some((it) => it.ref === payment.ref)) return false;
+  try {
+    localStorage.setItem(SCANNED, JSON.stringify([payment, ...unreported(listed)]));
+  } catch {
+    throw new Error(say("device-full"));
+  }
+  return true;
 }
 
 /** How far a payment is, in the words of a device. What came to nothing has none. */
@@ -149,7 +172,12 @@ export function useBank({ own, balance, payments = [] }, isWaiting) {
     setRequests([]);
   }, [isThere, isSilent]);
   const answered = ({ id }) => setRequests((all) => all.filter((it) => it.id !== id));
-  const credits = useMemo(() => shown(list.all, here), [list.all, here]);
+  const credits = useMemo(() => shown([...unreported(list.all), ...list.all], here), [list.all, here]);
+  const addScanned = (payment) => {
+    const isNew = storeScanned(payment);
+    setList((before) => ({ ...before, all: [...before.all] }));
+    return isNew;
+  };
   const settle = (paid) => setList((before) => ({ ...before, all: keep([paid, ...rows.filter((it) => it.ref !== paid.ref)]) }));
-  return { credits, isHeard: list.isHeard, isSilent, account, requests, answered, settle };
+  return { credits, isHeard: list.isHeard, isSilent, account, requests, answered, settle, addScanned };
 }

@@ -11,6 +11,7 @@ import { called, latest, sureness, waitsForPayee, why } from "/page/payment.js";
 import { useShare } from "/page/picture.js";
 import { platform } from "/page/platform.js";
 import { payFromPurse } from "/page/purse.js";
+import { ReceiptLink } from "/page/receipts.js";
 import { openSale, putAway } from "/page/sale.js";
 import { Paid, Sealed, Slip } from "/page/slip.js";
 import { clock, day, decimals, money, readSum, say, sign } from "/page/words.js";
@@ -56,7 +57,8 @@ export function Detail({ payment: before, list, own, balance, isAway, isNear, is
   }
   const bill = billOf(payment.hold) && html`<button class="text" onClick=${() => go("Groups", { reference: payment.hold })}>${say("to-bill")}</button>`;
   const code = bill || (id && !ended && html`<button class="text" onClick=${() => setGiven(true)}>${say(direction === "out" ? "show-again" : "receipt-code")}</button>`);
-  if (isFresh && sure && direction === "out" && kind === "payment") return html`<${Paid} payment=${payment} own=${own} balance=${balance} go=${go}>${code}</${Paid}>`;
+  const receipt = sure && html`<${ReceiptLink} payment=${payment} own=${own} go=${go} />`;
+  if (isFresh && sure && direction === "out" && kind === "payment") return html`<${Paid} payment=${payment} own=${own} balance=${balance} go=${go}>${receipt}${code}</${Paid}>`;
   const canReturn = direction === "in" && kind === "payment" && sure && returned < minor && !payment.hold && !payment.voucher && (id || payment.ref?.length === OF_COUNTER);
   return html`<section class="screen"><${Bar} title=${time}><button class="text" onClick=${() => go("History")}>${say("history")}</button></${Bar}>
     <${Slip} name=${say(direction === "in" ? "from" : "to", { name: called(payment) })} seal=${called(payment)}>
@@ -66,7 +68,7 @@ export function Detail({ payment: before, list, own, balance, isAway, isNear, is
         ${(ended || (direction === "in" && !sure && !disputed)) && html`<p class="soft">${why(payment)}</p>`}
         ${returned > 0 && !ended && html`<p class="lead">${say("refund")}: ${money(returned, currency)}</p>`}</div>
       <${Problem} text=${problem} /></${Slip}>
-    <div class="links">${canReturn && html`<button class="text" onClick=${() => go("Refund", { payment })}>${say("give-back")}</button>`}${code}</div>
+    <div class="links">${canReturn && html`<button class="text" onClick=${() => go("Refund", { payment })}>${say("give-back")}</button>`}${receipt}${code}</div>
     <${Dock}><${Small} icon="share" text=${say("receipt")} onClick=${() => share.receipt(payment, balance, own)} />
       <button key="done" class="do" onClick=${() => go("Home")}>${say("done")}</button></${Dock}></section>`;
 }

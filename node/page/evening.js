@@ -3,7 +3,7 @@
 import { html } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
 import { Dock, Icon, Small, Sum } from "/page/parts.js";
-import { dayOf, takings } from "/page/payment.js";
+import { bankNow, dayOf, takings } from "/page/payment.js";
 import { useShare } from "/page/picture.js";
 import { paidTowards } from "/page/voucher-sale.js";
 import { date, day, money, say } from "/page/words.js";
@@ -20,8 +20,8 @@ function Tally({ count }) {
   return html`<span class="tally" role="img" aria-label=${String(count)}>${fives.map((strokes) => html`<i class=${strokes === 5 ? "five" : ""} style=${{ "--strokes": Math.min(strokes, 4) }} />`)}</span>`;
 }
 
-export function Evening({ claims, list, balance, account, go }) {
-  const now = Date.now() / 1000;
+export function Evening({ own, claims, list, balance, account, go }) {
+  const now = bankNow(own);
   const [today, sum] = [dayOf(now), (minor) => money(minor, balance.currency)];
   const sold = list.filter((it) => it.time >= today);
   const [all, before] = [sold, list.filter((it) => dayOf(it.time) === dayOf(today - 1))].map(takings);

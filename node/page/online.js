@@ -8,6 +8,7 @@ import { sendOnce } from "/page/once.js";
 import { Back, Bar, Dock, Sum, Yet } from "/page/parts.js";
 import { called } from "/page/payment.js";
 import { payFromPurse } from "/page/purse.js";
+import { ReceiptLink } from "/page/receipts.js";
 import { Paid, Sealed, Slip } from "/page/slip.js";
 import { clock, day, has, say } from "/page/words.js";
 
@@ -108,7 +109,7 @@ export function Online({ payment, credits, own, balance, go, settle, answered })
   // A share is not paid before all are, and what the bank reviews not before it says so.
   const isHeld = paid?.hold || (paid?.review && paid.review !== "released");
   useEffect(() => { if (isHeld) go("Detail", { payment: paid, isFresh: true }); }, [Boolean(paid)]);
-  if (paid && !isHeld) return html`<${Paid} payment=${paid} own=${own} balance=${balance} more=${say("paid-online")} go=${go} />`;
+  if (paid && !isHeld) return html`<${Paid} payment=${paid} own=${own} balance=${balance} more=${say("paid-online")} go=${go}><${ReceiptLink} payment=${paid} own=${own} go=${go} /></${Paid}>`;
   if (isBusy || paid) return html`<${Sealed} payment=${payment} mine=${balance.name} />`;
   return html`<section class="screen"><${Bar} title="${day(payment.time)}, ${clock(payment.time)}" />
     <${Slip} name=${called(payment)}><div class="lines" role="status"><${Yet}>${wrong ? `✕ ${say("nothing")}` : `◔ ${say("no-answer")}`}</${Yet}>

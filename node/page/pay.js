@@ -1,6 +1,6 @@
 // Paying: whom, how much, and why not where it cannot be.
 
-import { html, useRef, useState } from "/page/vendor/preact.js";
+import { html, useEffect, useRef, useState } from "/page/vendor/preact.js";
 import { isVoucher } from "/page/claims.js";
 import { Problem, Scanner, isPayment } from "/page/codes.js";
 import { ask } from "/page/device.js";
@@ -10,9 +10,10 @@ import { isLocked, unlock } from "/page/lock.js";
 import { draft, draftAsked, isOfBank, unanswered, useAccount } from "/page/online.js";
 import { Back, Bar, Dock, Gap, Icon, Sum } from "/page/parts.js";
 import { bankNow, called, sureness, waitsForPayee } from "/page/payment.js";
-import { isFull, keep, ownName, people } from "/page/people.js";
+import { isFull, keep, ownName, people, renewLink } from "/page/people.js";
 import { platform } from "/page/platform.js";
 import { spendable } from "/page/purse.js";
+import { isReceipt, readsReceipts } from "/page/receipts.js";
 import { Slip } from "/page/slip.js";
 import { isShort, takeScanned } from "/page/taken.js";
 import { isBox, learn } from "/page/village.js";
@@ -30,7 +31,7 @@ export function Pay({ own, balance, go, scanned }) {
     if (own && isShort(text)) go("ShortCode", { typed: text.trim() });
     else if (own?.frozen && invitation && !platform.isLoopback) go("Again", { invitation });
     else if (isLogin(text)) go("Laptop", { code: text.trim() });
-    else if (isPayment(text)) go("Collect", { scanned: all, isPayer: true });
+    else if (isPayment(text) || isReceipt(text)) go("Collect", { scanned: all, isPayer: true });
     else if (own && isInvitation(text)) go("Groups", { invitation: text });
     else if (own && isBox(text)) go("Village", { scanned: text });
     else go("Confirm", { uri: text, asked: await ask("/v1/requests/read", { uri: text }) });
@@ -54,6 +55,10 @@ function Sign({ minor, text, pay, failed }) {
 
 const Have = ({ account, balance }) => account && html`<span class="soft small">${say("have", { sum: money(spendable(account, balance), balance.currency) })}</span>`;
 const Place = () => html`<p class="place">${say("place")}</p>`;
+
+/** Drops the clock correction. A browser cannot always tell that its clock was set, and offline it cannot ask the bank. */
+export const ResetClock = ({ own, look }) => Boolean(own?.can_reset_clock) &&
+  html`<button class="text" onClick=${() => ask("/v1/clock/reset", {}).then(look)}>${say("clock-reset")}</button>`;
 
 /** Somebody has asked at the bank's counter. */
 export function Asked({ request, account, balance, go }) {
@@ -95,6 +100,7 @@ export function Confirm({ own, uri, asked, balance, payments, credits, account: 
   const now = bankNow(own);
   // Codes of earlier versions do not say that they are on a wall: one that can be paid tomorrow is.
   const [isPoster, isOver] = [asked.standing || asked.expires > now + 86_400, asked.expires < now];
+  useEffect(() => { if (isPoster && !isOver) renewLink(asked, uri, now); }, []);
   const online = credits.find((it) => it.direction === "out" && it.request === asked.request);
   const paid = !isPoster && (payments.find((it) => it.id === asked.paid) ?? online);
   let [minor, wrong] = [asked.amount_minor ?? 0, ""];
@@ -106,7 +112,8 @@ export function Confirm({ own, uri, asked, balance, payments, credits, account: 
   const once = balance.can_pay_now_minor;
   const most = asked.takes_parts ? balance.can_pay_in_parts_minor : once;
   // More than one promise can be is paid by the account while the bank answers, else in parts.
-  const isAbove = minor > once && own?.online && !own.digits && !own.frozen && !balance.barred && !isOver && !asked.is_own && !paid;
+  // An older wallet cannot verify the bank's receipt offline, so it is paid in parts whenever the limit allows.
+  const isAbove = minor > (readsReceipts(uri) ? once : Math.max(once, most)) && own?.online && !own.digits && !own.frozen && !balance.barred && !isOver && !asked.is_own && !paid;
   const fresh = useAccount(Boolean(isAbove));
   const account = fresh === undefined ? known : fresh;
   const canOnline = isAbove && account && isOfBank(account, asked.payee);
@@ -161,8 +168,8 @@ export function Confirm({ own, uri, asked, balance, payments, credits, account: 
         : html`<label>${say("how-much", { currency: sign(currency) })}<input class="large" inputmode="decimal" value=${sum} onInput=${(it) => setSum(it.target.value)} /></label>`}
       ${asked.memo && html`<p>${asked.memo}</p>`}
       ${isPoster && !isKept && !isFull() && html`<label class="tick"><input type="checkbox" checked=${keeps} onChange=${(it) => setKeeps(it.target.checked)} />${say("keep")}</label>`}
-      <p class="soft small">${isAsking ? say("joining") : isOnline ? say("online-why") : canPay && after} ${isOnline && account.asks_place && say("place-why")}</p>
-      <${Problem} text=${problem || hint} />${!hint && !problem && html`<${Place} />`}</${Slip}>
+      <p class="soft small">${isAsking ? say("joining") : isOnline ? say(readsReceipts(uri) ? "online-why" : "online-older") : canPay && after} ${isOnline && account.asks_place && say("place-why")}</p>
+      <${Problem} text=${problem || hint} />${isOver && html`<${ResetClock} own=${own} look=${look} />`}${!hint && !problem && html`<${Place} />`}</${Slip}>
     <${Dock}><${Back} go=${go} text=${say("not-now")} />
       ${paid && html`<button class="do" onClick=${() => go("Detail", { payment: paid })}>${say("see-payment")}</button>`}
       ${!paid && !canPay && html`<${Gap} />`}

@@ -45,6 +45,15 @@ export function keep({ author, name, link }) {
   tellBank();
 }
 
+/** Replaces a saved payee's link with a wall code that lasts longer. A code with a fixed price replaces only an expired one, or its like. */
+export async function renewLink(asked, link, now) {
+  const person = people().find((it) => it.author === asked.payee);
+  if (!person || person.link === link) return;
+  const saved = await ask("/v1/requests/read", { uri: person.link }).catch(() => ({ expires: 0 }));
+  const fits = saved.expires < now || !asked.amount_minor || asked.amount_minor === saved.amount_minor;
+  if (fits && asked.expires > saved.expires) keep({ ...person, link });
+}
+
 let telling = Promise.resolve();
 
 /**

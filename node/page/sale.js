@@ -1,6 +1,6 @@
 // The sale that is open: one request until it is paid or taken back, whatever becomes of the page meanwhile.
 
-import { ask } from "/page/device.js";
+import { ask, phone } from "/page/device.js";
 
 const KEPT = "sale";
 
@@ -10,12 +10,14 @@ export const storedSale = () => JSON.parse(localStorage.getItem(KEPT) ?? "null")
 /** The request that waits to be paid, with what it is for; nothing when there is none. */
 export function openSale() {
   const sale = storedSale();
-  return sale && sale.request.expires > Date.now() / 1000 ? sale : null;
+  return sale && sale.request.expires > Date.now() / 1000 - (sale.ahead ?? 0) ? sale : null;
 }
 
 /** Asks for a sum, which may be the rest of a `whole` sale. */
 export async function begin(minor, memo, whole) {
   const sale = { request: await ask("/v1/requests", { amount_minor: minor || null, memo }), memo, whole };
+  // The request expires by the bank's clock.
+  sale.ahead = (await phone())?.clock_ahead_s;
   localStorage.setItem(KEPT, JSON.stringify(sale));
   return sale;
 }

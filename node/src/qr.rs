@@ -34,12 +34,19 @@ pub fn for_terminal(text: &str) -> Result<String, QrError> {
 /// As [`for_terminal`].
 pub fn for_reader(text: &str, dir: &Path) -> Result<String, QrError> {
     let is_terminal = std::io::stdout().is_terminal();
-    let measured = terminal_size::terminal_size().filter(|_| is_terminal).map(|(width, _)| usize::from(width.0));
+    let measured = terminal_size::terminal_size()
+        .filter(|_| is_terminal)
+        .map(|(width, _)| usize::from(width.0));
     let declared = || std::env::var("COLUMNS").ok()?.parse().ok().filter(|it: &usize| *it > 0);
     in_columns(text, measured.or_else(declared).unwrap_or(COLUMNS), is_terminal, dir)
 }
 
-fn in_columns(text: &str, columns: usize, has_colours: bool, dir: &Path) -> Result<String, QrError> {
+fn in_columns(
+    text: &str,
+    columns: usize,
+    has_colours: bool,
+    dir: &Path,
+) -> Result<String, QrError> {
     let code = QrCode::with_error_correction_level(text, EcLevel::L)?;
     let margin = (columns.saturating_sub(code.width()) / 2).min(MARGIN);
     if margin >= MARGIN_MIN {

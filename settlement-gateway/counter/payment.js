@@ -7,6 +7,7 @@ import { useDeed } from "/counter/deed.js";
 import { beginAnew } from "/counter/draft.js";
 import { Done, Unclear } from "/counter/outcome.js";
 import { Deal, Do, given, Problem, Screen, SumField, sumOf } from "/counter/parts.js";
+import { ReceiptCode } from "/counter/receipt.js";
 import { clock, day, decimals, money, say, told } from "/counter/words.js";
 
 /** A sum as somebody would type it. */
@@ -55,6 +56,7 @@ function Known({ payment, accounts, deed }) {
   return html`<${Screen} title=${say(isReceived ? "received" : "paid")} back="#/moved"><${Deal} how=${say(isReceived ? "from" : "pay-done-to")} name=${name} minor=${amount} currency=${currency} memo=${memo} />
     <p class="soft middle">${day(at)}, ${clock(at)}</p>
     ${returned > 0 && html`<p class="soft middle">${say(returned === amount ? "returned-all" : "returned", { sum: money(returned, currency) })}</p>`}
+    ${!isReceived && returned === 0 && html`<div class="actions"><${ReceiptCode} id=${payment.id} /></div>`}
     ${isReceived && returned < amount && !payment.is_shared && html`<${Back} payment=${payment} name=${name} deed=${deed} />`}</${Screen}>`;
 }
 

@@ -6,6 +6,7 @@ import { useData } from "/counter/data.js";
 import { useDeed } from "/counter/deed.js";
 import { Done, Unclear } from "/counter/outcome.js";
 import { Deal, Do, given, Problem, Screen } from "/counter/parts.js";
+import { ReceiptCode } from "/counter/receipt.js";
 import { day, money, say, told } from "/counter/words.js";
 
 function Open({ request, deed }) {
@@ -23,7 +24,7 @@ function Open({ request, deed }) {
   };
   const shared = say("share-held", { day: day(expires) });
   const deal = { how: say(incoming ? "asks-you" : "you-asked"), name, isShop, minor, currency, memo };
-  if (deed.done) return html`<${Done} deed=${deed} title=${say(hold ? "share-done" : "pay-done")} text=${hold ? shared : say("pay-done-why")} ...${deal} how=${say("pay-done-to")} />`;
+  if (deed.done) return html`<${Done} deed=${deed} title=${say(hold ? "share-done" : "pay-done")} text=${hold ? shared : say("pay-done-why")} ...${deal} how=${say("pay-done-to")}><${ReceiptCode} id=${id} /></${Done}>`;
   if (deed.isUnclear) return html`<${Unclear} deed=${deed} text=${say("pay-unclear")} ...${deal} how=${say("pay-to")} />`;
   return html`<${Screen} title=${say(incoming ? "request" : "own-request")}><${Deal} ...${deal} />
     <p class="soft middle">${hold ? `${shared} ${say("share-no")}` : say("until", { day: day(expires) })}</p><${Problem} text=${problem || deed.problem} />

@@ -9,6 +9,7 @@ import { useDeed } from "/counter/deed.js";
 import { beginAnew } from "/counter/draft.js";
 import { Done, Unclear } from "/counter/outcome.js";
 import { Deal, Do, Field, given, nameOf, NoteField, Problem, Screen, SumField, sumOf } from "/counter/parts.js";
+import { ReceiptCode } from "/counter/receipt.js";
 import { day, money, say, told } from "/counter/words.js";
 
 /** Whether somebody has pasted what another phone shows. */
@@ -86,7 +87,7 @@ export function Send({ kind, who }) {
   const deal = payee && { how: say(`${kind}-to`), name: payee.name, isShop: payee.is_shop, minor, currency, memo };
   if (done?.review?.state === "held") return html`<${Done} deed=${deed} mark="◔" title=${say("review-title")} text=${say("review-held", { day: day(done.review.until) })} ...${deal} how=${say("pay-done-to")} />`;
   if (done) return html`<${Done} deed=${deed} title=${say(`${kind}-done`)} text=${say(`${kind}-done-why`)} ...${deal} how=${say(`${kind}-done-to`)}>
-    ${kind === "pay" && html`<${Offered} account=${payee.account} name=${payee.name} />`}</${Done}>`;
+    ${kind === "pay" && html`<${ReceiptCode} id=${done.id} /><${Offered} account=${payee.account} name=${payee.name} />`}</${Done}>`;
   if (isUnclear) return html`<${Unclear} deed=${deed} text=${say(`${kind}-unclear`)} look=${kind === "ask" ? "#/" : undefined} ...${deal} />`;
   const ownOf = (accounts) => accounts.find((it) => it.account === form.own) ?? accounts[0];
   if (!payee) {

@@ -1,10 +1,11 @@
 // The device's thread: it owns the disk, the sockets to the bank and to boxes, clock and randomness. What the device decides is made
-// durable before anything else of it leaves. Nobody else can open its two files, so no second page signs with its key.
+// durable before anything else of it leaves. Nobody else can open its files, so no second page signs with its key.
 
 import { call } from "/page/call.js";
+import { watchClock } from "/page/clock.js";
 import { carry, trips } from "/page/courier.js";
 
-const FILES = ["device.0", "device.1"];
+const FILES = ["device.0", "device.1", "clock"];
 /** The line to the bank; those to boxes have the names of the boxes, which all answer on one port. */
 const [BANK, BOX_PORT] = ["bank", 4250];
 /** Before anybody is called again, milliseconds: at first, and at most. */
@@ -31,6 +32,7 @@ const pause = (ms) => new Promise((done) => setTimeout(done, ms));
 let device;
 let disks = [];
 let wake;
+let clock;
 /** By name: its `socket`, the pause before a `retry`, and the `timer` of its silence or of the next call. */
 const lines = new Map([[BANK, { retry: RETRY[0] }]]);
 /** Whether the owner carries for those boxes. */
@@ -38,6 +40,9 @@ let carries = false;
 
 /** Tells the device what happened, and carries out what it says. */
 function tell(what, bytes) {
+  const { hasJumped, wasSet } = clock.step();
+  if (wasSet) resetClock();
+  if (hasJumped) syncClock();
   const { reply, take } = call(device, what, bytes);
   if (reply.write) write(reply.write, take(reply.write.bytes));
   for (const [name, length] of reply.frames) {
@@ -81,7 +86,7 @@ async function openFiles() {
   for (let tries = 1; ; tries++) {
     try {
       disks = [await handles[0].createSyncAccessHandle()];
-      disks.push(await handles[1].createSyncAccessHandle());
+      for (const handle of handles.slice(1)) disks.push(await handle.createSyncAccessHandle());
       return;
     } catch (error) {
       disks.forEach((disk) => disk.close());
@@ -125,11 +130,21 @@ async function open() {
   const both = new Uint8Array(first.length + second.length);
   both.set(first);
   both.set(second, first.length);
+  clock = watchClock(disks[2]);
   const { refused } = tell({ open: { first: first.length } }, both);
+  if (!refused && clock.wasSet) resetClock();
   return refused ? { state: "damaged", detail: refused.detail } : { state: "open", isPrivate: !phone().has_keys && isInMemory() };
 }
 
-const phone = () => tell({ ask: { path: "/v1/phone" } }).answer;
+function phone() {
+  const status = tell({ ask: { path: "/v1/phone" } }).answer;
+  clock.save(status.clock_ahead_s * 1000);
+  return { ...status, can_reset_clock: status.clock_ahead_s !== 0 && !status.online };
+}
+
+/** Trusts the phone's clock until the bank answers. */
+const resetClock = () => tell({ clock: { bank_ms: Date.now() } });
+const syncClock = () => askBank("/v1/bank").then(({ now_ms }) => tell({ clock: { bank_ms: now_ms } }), () => {});
 
 /** Asks the bank's gateway itself. */
 async function askBank(path, body, headers = {}) {
@@ -168,11 +183,13 @@ function connect(name) {
     line.timer = setTimeout(() => hangUp(name), patience);
   };
   listen(PATIENCE);
-  line.socket.onopen = () => {
-    tell({ connected: name });
-    if (name !== BANK) return;
-    line.retry = RETRY[0];
-    askBank("/v1/bank").then(({ now_ms }) => tell({ clock: { bank_ms: now_ms } }), () => {});
+  line.socket.onopen = async ({ target }) => {
+    if (name === BANK) {
+      line.retry = RETRY[0];
+      // On a clock that is days ahead, the first session would close the limit as expired.
+      await syncClock();
+    }
+    if (line.socket === target) tell({ connected: name });
   };
   line.socket.onmessage = ({ data }) => {
     listen(SILENCE);
@@ -246,6 +263,7 @@ async function knock() {
 
 async function answer({ path, body }) {
   if (path === "/v1/phone") return { answer: { ...phone(), trips: trips().filter((it) => carries && lines.has(it.box)) } };
+  if (path === "/v1/clock/reset") return { answer: resetClock().answer };
   if (path === "/v1/boxes") {
     carries = body.carries;
     return { answer: callBoxes(body.boxes) };

@@ -81,7 +81,8 @@ impl Membership {
         });
         client.origin().clone_into(&mut stored.enrolment.origin);
         let ahead_s = stored.clock_ahead_ms / 1_000;
-        if stored.clock_setting.take_if(|it| !it.still_applies(&Setting::now(), ahead_s)).is_some() {
+        if stored.clock_setting.take_if(|it| !it.still_applies(&Setting::now(), ahead_s)).is_some()
+        {
             stored.clock_ahead_ms = 0;
         }
         let (network, clock) = (home.network()?.id(), Clock::default());

@@ -75,7 +75,11 @@ mod tests {
 
     #[test]
     fn an_offset_does_not_outlive_a_clock_change_between_runs() {
-        let setting = |boot: &str, booted_at_s, wall_s| Setting { boot_id: Some(boot.to_owned()), booted_at_s, wall_s };
+        let setting = |boot: &str, booted_at_s, wall_s| Setting {
+            boot_id: Some(boot.to_owned()),
+            booted_at_s,
+            wall_s,
+        };
         for (now, ahead_s, applies) in [
             (setting("a", 5, 90_000), -3_600, true),
             (setting("a", 3_600, 3_800), -3_600, false),
@@ -84,7 +88,12 @@ mod tests {
             (setting("b", 3_800, 3_900), -3_600, false),
             (setting("b", -3_400, -3_300), 3_600, false),
         ] {
-            assert_eq!(setting("a", 0, 100).still_applies(&now, ahead_s), applies, "{}", now.booted_at_s);
+            assert_eq!(
+                setting("a", 0, 100).still_applies(&now, ahead_s),
+                applies,
+                "{}",
+                now.booted_at_s
+            );
         }
     }
 

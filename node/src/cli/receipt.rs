@@ -20,7 +20,11 @@ const ACCEPTED: &str = "receipts";
 /// Hexadecimal digits in the ID of an online payment.
 const ID_DIGITS: usize = 32;
 
-pub(super) fn receipt(client: &Client, text: &str, request: Option<String>) -> Result<Report, Failure> {
+pub(super) fn receipt(
+    client: &Client,
+    text: &str,
+    request: Option<String>,
+) -> Result<Report, Failure> {
     let id = without_dashes(&pasted_whole(text));
     let is_id = id.len() == ID_DIGITS && id.bytes().all(|it| it.is_ascii_hexdigit());
     if is_id && request.is_none() { show(client, &id) } else { accept(client, text, request) }
@@ -31,23 +35,28 @@ fn show(client: &Client, id: &str) -> Result<Report, Failure> {
     let call = json!({ "path": format!("/v1/payments/{id}/receipt"), "token": login.token });
     let receipt: ReceiptCode = client.post("/v1/counter", &call)?;
     let picture = qr::for_reader(&receipt.code, client.dir());
-    let picture = picture.map_err(|error| Failure::lacks(anyhow!("cannot make a QR code: {error}")))?;
+    let picture =
+        picture.map_err(|error| Failure::lacks(anyhow!("cannot make a QR code: {error}")))?;
     Ok(Report::answered(format!("{picture}\n{}\n", plain(&receipt.code, usize::MAX)), &receipt))
 }
 
 fn accept(client: &Client, text: &str, request: Option<String>) -> Result<Report, Failure> {
-    let receipt: VerifiedReceipt = client.post("/v1/receipts/verify", &Code { text: text.to_owned() })?;
+    let receipt: VerifiedReceipt =
+        client.post("/v1/receipts/verify", &Code { text: text.to_owned() })?;
     let summary = summary(&receipt)?;
     let refuse = |why: &str| Err(Failure::refused(anyhow!("{why} ({summary})")));
     if let Some(uri) = request {
         let expected: DecodedRequest = client.post("/v1/requests/read", &Link { uri })?;
         let sale = (!expected.standing).then_some(expected.request);
         if receipt.request != sale || Some(receipt.amount_minor) < expected.amount_minor {
-            return refuse("this receipt does not pay that request: ask for the receipt of this purchase");
+            return refuse(
+                "this receipt does not pay that request: ask for the receipt of this purchase",
+            );
         }
     }
     let dir = client.dir().join(ACCEPTED);
-    let is_new = record(&dir, &receipt.payment).with_context(|| format!("cannot write to {}", dir.display()));
+    let is_new = record(&dir, &receipt.payment)
+        .with_context(|| format!("cannot write to {}", dir.display()));
     if !is_new.map_err(Failure::lacks)? {
         return refuse("you already accepted this receipt: nothing new was paid");
     }
@@ -60,13 +69,17 @@ fn accept(client: &Client, text: &str, request: Option<String>) -> Result<Report
         Some(_) => "Warning: its request was for more, or is already paid or cancelled.\n",
         None => "",
     };
-    Ok(Report::answered(format!("the bank paid you {summary}\n{}\n{note}", receipt.payment), &receipt))
+    Ok(Report::answered(
+        format!("the bank paid you {summary}\n{}\n{note}", receipt.payment),
+        &receipt,
+    ))
 }
 
 fn summary(receipt: &VerifiedReceipt) -> Result<String, Failure> {
     let currency = money::parse_currency(&receipt.currency).map_err(Failure::lacks)?;
     let payer = receipt.name.as_ref().map(|name| format!(" from {}", plain(name, TEXT_MAX)));
-    let (amount, age) = (money::show(receipt.amount_minor, currency), duration::in_words(receipt.age_s));
+    let (amount, age) =
+        (money::show(receipt.amount_minor, currency), duration::in_words(receipt.age_s));
     Ok(format!("{amount}{}, {age} ago", payer.unwrap_or_default()))
 }
 

@@ -144,7 +144,11 @@ impl CustomerCache {
 
     /// Fails if the customer has exceeded the rate limit on receipt codes.
     pub(crate) fn check_receipt_rate(&self, who: &str) -> Result<(), Problem> {
-        check_rate(&self.receipts, who, "you have requested too many receipts: try again in a minute")
+        check_rate(
+            &self.receipts,
+            who,
+            "you have requested too many receipts: try again in a minute",
+        )
     }
 
     /// Fails if the sign-up rate limit is exceeded.

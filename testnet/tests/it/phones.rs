@@ -6,6 +6,7 @@ mod dead_ends;
 mod groups;
 mod moments;
 mod notify;
+mod receipts;
 mod updates;
 mod village;
 mod vouchers;

@@ -42,7 +42,9 @@ struct Posting {
 async fn receipt(Call { app, by: me, at: id, .. }: Call) -> Result<ReceiptCode, Problem> {
     let (payment, PaymentId(reference)) = read_own_payment(&app, &me, &id).await?;
     let credit = final_credit(&app, reference).await?;
-    if payment.returned_minor > 0 || !lookup::refunds(&app, credit.operation.reference).await?.is_empty() {
+    if payment.returned_minor > 0
+        || !lookup::refunds(&app, credit.operation.reference).await?.is_empty()
+    {
         let detail = "this payment was refunded, in full or in part: see your statement";
         return Err(Problem::conflict(detail).with_code("returned"));
     }
@@ -53,7 +55,8 @@ async fn receipt(Call { app, by: me, at: id, .. }: Call) -> Result<ReceiptCode, 
 }
 
 fn no_receipt() -> Problem {
-    Problem::conflict("refunds and vouchers have no receipt code: see your statement").with_code("no-receipt")
+    Problem::conflict("refunds and vouchers have no receipt code: see your statement")
+        .with_code("no-receipt")
 }
 
 /// Finds the transfer that credited the payee. For a share of a bill or a reviewed payment, that
@@ -69,8 +72,12 @@ async fn final_credit(app: &Service, reference: [u8; 16]) -> Result<Posting, Pro
     let hold = holds::find(app, escrow).await?.filter(|it| it.terms.number().is_none());
     let (code, detail) = match hold.ok_or_else(no_receipt)?.end {
         Some((Ending::Captured, _)) => return find_posting(app, escrow.sum()).await,
-        Some(_) => ("not-released", "this payment was returned before it reached the payee: pay again"),
-        None => ("held", "the bank is holding this payment: try again when the payee has been paid"),
+        Some(_) => {
+            ("not-released", "this payment was returned before it reached the payee: pay again")
+        }
+        None => {
+            ("held", "the bank is holding this payment: try again when the payee has been paid")
+        }
     };
     Err(Problem::conflict(detail).with_code(code))
 }
@@ -91,7 +98,8 @@ async fn find_posting(app: &Service, reference: [u8; 16]) -> Result<Posting, Pro
 }
 
 async fn sign_receipt(app: &Service, credit: Posting) -> Result<ReceiptCode, Problem> {
-    let Posting { operation: Operation { reference, currency, amount, .. }, from, to, at, .. } = credit;
+    let Posting { operation: Operation { reference, currency, amount, .. }, from, to, at, .. } =
+        credit;
     let state = app.bank.ask(move |bank| (active_devices(bank, to), rotated_certificates(bank)));
     let (mut devices, certificates) = state.await?;
     // Name only the till that made the sale, so that the shop's other tills reject the receipt.
@@ -100,10 +108,12 @@ async fn sign_receipt(app: &Service, credit: Posting) -> Result<ReceiptCode, Pro
         devices = vec![till];
     }
     if devices.is_empty() {
-        let detail = "this payee has no wallet to scan a receipt: the payment is on their statement";
+        let detail =
+            "this payee has no wallet to scan a receipt: the payment is on their statement";
         return Err(Problem::conflict(detail).with_code("no-wallet"));
     }
-    let mut payer = app.with_db(move |db| counterparty_name(db, &from, &to)).await?.unwrap_or_default();
+    let mut payer =
+        app.with_db(move |db| counterparty_name(db, &from, &to)).await?.unwrap_or_default();
     while payer.len() > NAME_BYTES_MAX {
         payer.pop();
     }
@@ -124,7 +134,8 @@ async fn sign_receipt(app: &Service, credit: Posting) -> Result<ReceiptCode, Pro
             devices,
             payer: Text::new(payer).unwrap_or_default(),
         };
-        let signed = sign(&network, receipt, &*keys.settle).map_err(Problem::internal)?.into_inner();
+        let signed =
+            sign(&network, receipt, &*keys.settle).map_err(Problem::internal)?.into_inner();
         let certificate = certificates.iter().find(|it| it.number == keys.settle_certificate);
         Ok(ReceiptCode {
             code: bank_receipt::encode(&signed, certificate),
@@ -147,6 +158,9 @@ fn active_devices(bank: &Bank, account: CustomerId) -> Vec<PublicKey> {
 /// Lists the certificates of the bank's settlement keys, except the first, which every device has.
 fn rotated_certificates(bank: &Bank) -> Vec<Signed<Certificate>> {
     let network = bank.network().id();
-    let all = bank.certificates().iter().filter_map(|it| Signed::<Certificate>::decode(&network, it).ok());
+    let all = bank
+        .certificates()
+        .iter()
+        .filter_map(|it| Signed::<Certificate>::decode(&network, it).ok());
     all.filter(|it| it.bank == bank.number() && it.roles & ROLE_SETTLE != 0).skip(1).collect()
 }

@@ -109,7 +109,8 @@ impl Party {
 
     /// Opens a bill with one share per payer.
     fn split(&self, payers: &[&Self]) {
-        let shares: Vec<_> = payers.iter().map(|it| json!({ "from": it.account, "amount_minor": PRICE })).collect();
+        let shares: Vec<_> =
+            payers.iter().map(|it| json!({ "from": it.account, "amount_minor": PRICE })).collect();
         let bill = json!({ "reference": self.account, "to": self.account, "shares": shares });
         self.phone.online("/v1/holds", "bill", &bill);
     }
@@ -140,13 +141,19 @@ fn the_shop_verifies_every_way_to_pay_on_every_combination_of_links() {
 }
 
 fn pay_in_every_way(bank: &Counter, village: &str, [payer_link, shop_link]: [Link; 2]) {
-    let [payer, shop] = ["Asha", "Ravi"].map(|name| Party::join(bank, &format!("{name} {payer_link:?} {shop_link:?}")));
+    let [payer, shop] = ["Asha", "Ravi"]
+        .map(|name| Party::join(bank, &format!("{name} {payer_link:?} {shop_link:?}")));
     let wall = shop.phone.post("/v1/requests", json!({ "standing": true }))["uri"].take();
-    let contact = json!({ "author": shop.phone.get("/v1/status")["author"], "name": "Tea", "link": wall });
+    let contact =
+        json!({ "author": shop.phone.get("/v1/status")["author"], "name": "Tea", "link": wall });
     let saved = payer.phone.post("/v1/account/contacts", json!({ "about": contact.to_string() }));
     shop.split(&[&payer]);
     let share = payer.first_request();
-    let request = shop.bank("/v1/requests", "request", json!({ "from": payer.account, "amount_minor": PRICE }));
+    let request = shop.bank(
+        "/v1/requests",
+        "request",
+        json!({ "from": payer.account, "amount_minor": PRICE }),
+    );
     payer.connect(payer_link, village);
     shop.connect(shop_link, village);
 
@@ -163,7 +170,8 @@ fn pay_in_every_way(bank: &Counter, village: &str, [payer_link, shop_link]: [Lin
             Payee::Share => share.clone(),
         };
         if funds != Funds::Account {
-            let order = json!({ "uri": to, "amount_minor": price, "again": payee != Payee::SaleCode });
+            let order =
+                json!({ "uri": to, "amount_minor": price, "again": payee != Payee::SaleCode });
             let received = pay_from_limit(&payer.phone, &shop.phone, order, &row);
             assert_eq!(received["amount_minor"], price, "{row}");
             assert_eq!(received["parts"][1].is_string(), funds == Funds::LimitInParts, "{row}");
@@ -183,8 +191,10 @@ fn pay_in_every_way(bank: &Counter, village: &str, [payer_link, shop_link]: [Lin
     }
 
     // The bank later reports exactly these payments under the same IDs, so none counts twice.
-    let list: Value = bank.client().get(&format!("/v1/accounts/{}/payments", text(&shop.account))).unwrap();
-    let online = list["payments"].as_array().unwrap().iter().rev().filter(|it| it["other"].is_null());
+    let list: Value =
+        bank.client().get(&format!("/v1/accounts/{}/payments", text(&shop.account))).unwrap();
+    let online =
+        list["payments"].as_array().unwrap().iter().rev().filter(|it| it["other"].is_null());
     assert_eq!(online.map(|it| [it["id"].clone(), it["at"].clone()]).collect::<Vec<_>>(), verified);
 }
 
@@ -195,7 +205,10 @@ fn pay_from_limit(payer: &Phone, shop: &Phone, order: Value, row: &str) -> Value
         for code in payer.get(&format!("{path}/codes"))["codes"].as_array().unwrap() {
             shop.post("/v1/codes", json!({ "text": code }));
         }
-        matches!(shop.call(&path, Value::Null)["answer"]["state"].as_str(), Some("received" | "settled"))
+        matches!(
+            shop.call(&path, Value::Null)["answer"]["state"].as_str(),
+            Some("received" | "settled")
+        )
     });
     shop.get(&path)
 }
@@ -209,13 +222,17 @@ fn a_receipt_proves_only_what_its_payee_was_credited() {
     let receipt = asha.receipt(&paid);
     let code = text(&receipt["code"]);
     assert!(code.len() <= 224, "it must fit a version 7 QR code: {}", code.len());
-    let pasted = format!("My receipt: \"{}\r\n> {}\". Thanks", &code[..60], code[60..].to_lowercase());
+    let pasted =
+        format!("My receipt: \"{}\r\n> {}\". Thanks", &code[..60], code[60..].to_lowercase());
     assert_eq!(ravi.verify(&pasted)["name"], "Asha");
     assert_eq!(lata.receipt(&paid)["code"], "no-payment");
     assert_eq!(lata.verify(code)["code"], "receipt-other-payee");
     for at in 0..code.len() {
         let letter = if &code[at..=at] == "A" { "Q" } else { "A" };
-        assert!(ravi.verify(&[&code[..at], letter, &code[at + 1..]].concat())["payment"].is_null(), "{at}");
+        assert!(
+            ravi.verify(&[&code[..at], letter, &code[at + 1..]].concat())["payment"].is_null(),
+            "{at}"
+        );
         assert_eq!(ravi.verify(&code[..at])["code"], "receipt-unreadable");
     }
 
@@ -273,6 +290,10 @@ fn a_shop_files_a_sale_by_its_own_clock() {
     stored["clock_ahead_ms"] = json!(86_400_000);
     std::fs::write(&file, stored.to_string()).unwrap();
     let sale = ravi.post("/v1/requests", json!({ "amount_minor": PRICE, "expires_s": 600 }));
-    let received = pay_from_limit(&Phone::start(settings), &ravi, json!({ "uri": sale["uri"] }), "it is paid");
-    assert!(received["time"].as_u64().unwrap() + 600 >= sale["expires"].as_u64().unwrap(), "{received}");
+    let received =
+        pay_from_limit(&Phone::start(settings), &ravi, json!({ "uri": sale["uri"] }), "it is paid");
+    assert!(
+        received["time"].as_u64().unwrap() + 600 >= sale["expires"].as_u64().unwrap(),
+        "{received}"
+    );
 }

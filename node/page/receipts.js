@@ -1,0 +1,146 @@
+// Bank receipts: the bank's signed code for an online payment. The payer shows it, and a shop verifies it without a network.
+
+import { html, useEffect, useState } from "/page/vendor/preact.js";
+import { markTold } from "/page/arrived.js";
+import { Code, Copy, Problem } from "/page/codes.js";
+import { ask } from "/page/device.js";
+import { atCounter } from "/page/online.js";
+import { Back, Bar, Dock, Marks, Sum, Yet } from "/page/parts.js";
+import { bankNow, called } from "/page/payment.js";
+import { end, openSale, storedSale, takeBack } from "/page/sale.js";
+import { Slip } from "/page/slip.js";
+import { clock, day, has, say } from "/page/words.js";
+
+/** @typedef {{ ref: string, code: string, amount_minor: number, currency: string }} Receipt */
+
+/** The storage key of the payer's latest receipts. */
+const STORED = "receipts";
+const STORED_MAX = 30;
+/** An older payment is not the purchase that is being made now. */
+const FRESH_S = 600;
+/** Ends the link of a wallet that reads receipts. Every parser of links stops at the dot. */
+const READS_RECEIPTS = ".R";
+/** The length of an online payment's ID. Offline payments have longer ones, and their own codes. */
+const ID_LENGTH = 32;
+
+/** @param {string} text */
+export const isReceipt = (text) => /RECEIPT:[A-Z2-7]{16}/i.test(text);
+
+/** @param {string} uri A request of this wallet. Only links to a bank are marked: a bare `HUNDI:` code may be parsed strictly. */
+export const tillLink = (uri) => (uri.includes("#") ? uri + READS_RECEIPTS : uri);
+
+/** @param {string} uri */
+export const readsReceipts = (uri) => /#\S+\.R\b/i.test(uri);
+
+/** @returns {Receipt[]} */
+const stored = () => JSON.parse(localStorage.getItem(STORED) ?? "[]");
+
+/** @type {(ref: string) => Promise<Receipt>} */
+async function fetchReceipt(ref) {
+  const receipt = { ...(await atCounter(`/v1/payments/${ref}/receipt`)), ref };
+  try {
+    localStorage.setItem(STORED, JSON.stringify([receipt, ...stored().filter((it) => it.ref !== ref)].slice(0, STORED_MAX)));
+  } catch {
+    // With full storage it is still shown, and fetched again next time.
+  }
+  return receipt;
+}
+
+/**
+ * Returns a payment's stored receipt. If there is none and it `isWanted`, fetches it, and retries when `attempt` changes.
+ * @param {string} ref
+ * @param {boolean} isWanted
+ * @param {unknown} attempt
+ * @returns {{ receipt?: Receipt, error?: { status: number, code?: string, message: string } }}
+ */
+function useReceipt(ref, isWanted, attempt) {
+  const [state, setState] = useState(() => ({ receipt: stored().find((it) => it.ref === ref) }));
+  useEffect(() => {
+    if (!isWanted || state.receipt) return;
+    let isCurrent = true;
+    setState({});
+    fetchReceipt(ref).then((receipt) => setState({ receipt }), (error) => isCurrent && setState({ error }));
+    return () => { isCurrent = false; };
+  }, [isWanted, attempt]);
+  return state;
+}
+
+/** Leads to a payment's receipt, if it has one. A fresh payment's is fetched at once, while the network lasts. */
+export function ReceiptLink(/** @type {any} */ { payment, own, go }) {
+  const { ref, direction, kind, state, voucher, returned_minor: returned } = payment;
+  const exists = ref?.length === ID_LENGTH && direction === "out" && kind === "payment" && state === "settled" && !voucher && !returned;
+  const { error } = useReceipt(ref, exists && bankNow(own) - payment.time < FRESH_S, own?.online);
+  return exists && error?.code !== "no-wallet"
+    && html`<button class="text" onClick=${() => go("ShowReceipt", { payment })}>${say("receipt-show")}</button>`;
+}
+
+/** The payer's screen, for the shop to scan. */
+export function ShowReceipt(/** @type {any} */ { payment, own, go }) {
+  const { receipt, error } = useReceipt(payment.ref, true, own?.online);
+  const word = error?.status === 0 ? "receipt-needs-network" : `receipt-${error?.code}`;
+  return html`<section class="screen"><${Bar} title=${say("to", { name: called(payment) })} />
+    <div class="middle" role="status">${!receipt && !error && html`<p class="soft">${say("joining")}</p>`}
+      <${Problem} text=${has(word) ? say(word) : error?.message} />
+      ${receipt && html`<div class="bill"><div class="stub"><${Sum} minor=${receipt.amount_minor} currency=${receipt.currency} />
+            <p class="small"><${Marks} payment=${payment} /> ${payment.hold ? say("receipt-whole-bill") : when(payment)}</p></div>
+          <${Code} text=${receipt.code} name=${say("payment-code")} /></div>
+        <div><p class="lead">${say("hold")}</p><p class="soft small">${say("receipt-if-unread")}</p></div>
+        <div class="links"><${Copy} text=${receipt.code} label=${say("copy-text")} /></div>`}</div>
+    <${Dock}>${error && html`<button class="or" onClick=${() => go("ShowReceipt", { payment })}>${say("ask-again")}</button>`}
+      <${Back} kind="do" go=${go} text=${say("done")} /></${Dock}></section>`;
+}
+
+/** @param {{ time: number }} payment */
+const when = ({ time }) => `${day(time)}, ${clock(time)}`;
+
+/**
+ * Verifies a scanned receipt and records its payment. Only a new payment for this purchase turns the screen green.
+ * @param {string} text
+ * @param {any} wallet The properties of the current screen.
+ */
+export async function takeReceipt(text, { addScanned, received, go }) {
+  const { payment: ref, pays_request: paysRequest, age_s: age, name, ...fields } = await ask("/v1/receipts/verify", { text });
+  // A sale that was paid in time may have expired since.
+  const sale = fields.request === storedSale()?.request.request ? storedSale() : openSale();
+  const isForSale = fields.request === sale?.request.request;
+  const memo = isForSale ? sale.memo : "";
+  const payment = { ...fields, ref, name: name ?? undefined, memo, direction: "in", kind: "payment", state: "settled", returned_minor: 0 };
+  const isNew = addScanned(payment);
+  markTold(ref);
+  if (paysRequest && isForSale) return closeSale(sale, payment, received);
+  if (paysRequest) await ask("/v1/requests/withdraw", { request: fields.request });
+  const doubt = Object.entries({
+    "seen": !isNew,
+    "other-sale": fields.request && !isForSale && (sale || !paysRequest),
+    "earlier": age > FRESH_S,
+    "too-little": payment.amount_minor < sale?.request.amount_minor,
+    "no-sale": sale,
+  }).find(([, applies]) => applies)?.[0];
+  if (doubt) go("CheckReceipt", { payment, doubt });
+  else received(payment);
+  return true;
+}
+
+/** @type {(sale: any, payment: object, received: (payment: object) => void) => Promise<true>} A second payment of it is returned. */
+async function closeSale(sale, payment, received) {
+  // Before waiting, so that the list of credits does not close the sale too.
+  end();
+  await takeBack(sale);
+  received(payment);
+  return true;
+}
+
+/** The shop's screen for a genuine receipt that may not pay for this purchase. */
+export function CheckReceipt(/** @type {any} */ { payment, doubt, received, go }) {
+  const sale = openSale();
+  const canUse = sale && doubt === "no-sale";
+  return html`<section class="screen"><${Bar} title=${when(payment)} />
+    <${Slip} name=${say("from", { name: called(payment) })} seal=${called(payment)}>
+      <div class="lines" role="alert"><${Yet}>! ${say(`receipt-${doubt}`)}</${Yet}>
+        <${Sum} minor=${payment.amount_minor} currency=${payment.currency} />
+        <p>${doubt === "seen" ? say("had-before", { time: clock(payment.time) }) : say("receipt-recorded")}</p>
+        ${sale && html`<p class="lead">${say("receipt-sale-open")}</p>`}</div></${Slip}>
+    <${Dock}><button class=${canUse ? "or" : "do"} onClick=${() => (sale ? go("Ask", sale) : go("Home"))}>${say("back")}</button>
+      ${canUse && html`<button class="do" onClick=${() => closeSale(sale, payment, received)}>${say("receipt-use")}</button>`}
+    </${Dock}></section>`;
+}

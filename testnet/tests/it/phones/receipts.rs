@@ -1,0 +1,81 @@
+//! The wallet's screens at an offline till. The full matrix of ways to pay is in `app/till.rs`.
+
+use super::{ask, copied, keeps_page, paste, pay};
+use hundi_testnet::harness::browser::Driver;
+use hundi_testnet::harness::counter::{Counter, PHONE};
+use hundi_testnet::harness::road::Road;
+use serde_json::json;
+
+#[test]
+#[ignore = "browser: needs chromium, page"]
+fn an_offline_shop_counts_a_payment_from_the_account_once() {
+    let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let roads = [0, 1].map(|_| Road::new(bank.people().unwrap()).unwrap());
+    let [ravi, asha] = [0, 1].map(|at| {
+        let phone = driver.open_by(PHONE, &roads[at]).unwrap();
+        bank.invite(&phone, ["Ravi's Tea", "Asha"][at]).unwrap();
+        bank.join(&phone, |_| ()).unwrap();
+        keeps_page(&phone);
+        phone
+    });
+    roads[0].close();
+    let picture = bank.dir().join("code.png");
+    ask(&ravi, "800", "rice", &picture);
+    pay(&asha, &picture, "Pay ₹800 from your account");
+    let is_stored = || Ok(asha.run("return 'receipts' in localStorage")? == true);
+    asha.until(is_stored, "a stored receipt").unwrap();
+    roads[1].close();
+    asha.press("Show them the bank").unwrap();
+    let receipt = copied(&asha);
+    asha.picture(Some(".code"), &picture).unwrap();
+    ravi.press("Scan their screen").unwrap();
+    ravi.write("input[type=file]", picture.to_str().unwrap()).unwrap();
+    ravi.sees("The bank has paid").unwrap();
+
+    ravi.reload().unwrap();
+    ravi.sees("today ₹800").unwrap();
+    ask(&ravi, "800", "rice", &picture);
+    ravi.press("Scan their screen").unwrap();
+    paste(&ravi, &receipt);
+    ravi.sees("Nothing new was paid").unwrap();
+    ravi.press("Back").unwrap();
+    ravi.press("Cancel").unwrap();
+    roads[0].reopen();
+    let is_reported = || Ok(ravi.run("return /rice/.test(localStorage.listed)")? == true);
+    ravi.until(is_reported, "the bank's report").unwrap();
+    ravi.sees("today ₹800").unwrap();
+
+    // The links of older wallets are unmarked. Their wall codes are renewed all the same.
+    let wall = |days: u32| {
+        let body = json!({ "standing": true, "expires_s": days * 86_400 });
+        let script =
+            format!("return import('/page/device.js').then(it => it.ask('/v1/requests', {body}))");
+        let uri = ravi.run(&script).unwrap()["uri"].take();
+        asha.press("Done").unwrap();
+        asha.press("Pay somebody").unwrap();
+        paste(&asha, uri.as_str().unwrap());
+        asha.sees("How much").unwrap();
+        uri
+    };
+    roads[1].reopen();
+    wall(2);
+    asha.sees("You have").unwrap();
+    asha.run("document.querySelector('input[type=checkbox]').click()").unwrap();
+    asha.write("input[inputmode]", "700").unwrap();
+    asha.press("Pay ₹700").unwrap();
+    asha.sees("Show that code again").unwrap();
+    let newer = wall(365);
+    let saved = "return JSON.parse(localStorage.people).people[0].link";
+    asha.until(|| Ok(asha.run(saved)? == newer), "the newer code").unwrap();
+
+    // A clock's error and the time that it shows to have passed between two runs, in minutes.
+    for (ahead, gap, was_set) in
+        [(20, -19, true), (20, 600, false), (-1_440, 1_445, true), (-20, 600, false)]
+    {
+        let script = format!(
+            "const read = (saved) => saved.set([{ahead} * 60000, Date.now() - {gap} * 60000]);
+             return import('/page/clock.js').then((it) => it.watchClock({{ read }}).wasSet)"
+        );
+        assert_eq!(asha.run(&script).unwrap(), was_set, "{ahead}, {gap}");
+    }
+}
