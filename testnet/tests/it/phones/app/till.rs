@@ -24,6 +24,7 @@ enum Payee {
     Saved,
     /// As typed into the customer portal.
     AccountId,
+    Alias,
     Request,
     Share,
 }
@@ -33,9 +34,10 @@ enum Funds {
     Limit,
     LimitInParts,
     Account,
+    Delegated,
 }
 
-const WAYS: [(Payee, Funds); 10] = [
+const WAYS: [(Payee, Funds); 12] = [
     (Payee::SaleCode, Funds::LimitInParts),
     (Payee::SaleCode, Funds::Limit),
     (Payee::WallCode, Funds::Limit),
@@ -44,6 +46,8 @@ const WAYS: [(Payee, Funds); 10] = [
     (Payee::WallCode, Funds::Account),
     (Payee::Saved, Funds::Account),
     (Payee::AccountId, Funds::Account),
+    (Payee::Alias, Funds::Account),
+    (Payee::SaleCode, Funds::Delegated),
     (Payee::Request, Funds::Account),
     (Payee::Share, Funds::Account),
 ];
@@ -131,16 +135,22 @@ fn the_shop_verifies_every_way_to_pay_on_every_combination_of_links() {
     Street::play("till", |street| {
         let bank = Counter::open().unwrap();
         let village = street.at_box(|| VillageBox::start(&bank, BOXES[0], &[]));
+        let owner = Party::join(&bank, "Owner");
         let links = [Link::Online, Link::Offline, Link::AtBox];
         for payer in links {
             for shop in links {
-                pay_in_every_way(&bank, &village.name, [payer, shop]);
+                pay_in_every_way(&bank, &owner, &village.name, [payer, shop]);
             }
         }
     });
 }
 
-fn pay_in_every_way(bank: &Counter, village: &str, [payer_link, shop_link]: [Link; 2]) {
+fn pay_in_every_way(
+    bank: &Counter,
+    owner: &Party,
+    village: &str,
+    [payer_link, shop_link]: [Link; 2],
+) {
     let [payer, shop] = ["Asha", "Ravi"]
         .map(|name| Party::join(bank, &format!("{name} {payer_link:?} {shop_link:?}")));
     let wall = shop.phone.post("/v1/requests", json!({ "standing": true }))["uri"].take();
@@ -154,6 +164,16 @@ fn pay_in_every_way(bank: &Counter, village: &str, [payer_link, shop_link]: [Lin
         "request",
         json!({ "from": payer.account, "amount_minor": PRICE }),
     );
+    let alias = shop.phone.online("/v1/aliases", "alias", &json!({}));
+    let policy = json!({ "payment_max_minor": PRICE, "day_max_minor": PRICE });
+    let invitation = json!({ "to": payer.account, "policy": policy });
+    let delegation =
+        owner.phone.online("/v1/delegations", text(&payer.account), &invitation)["id"].take();
+    payer.phone.online(
+        &format!("/v1/delegations/{}/accept", text(&delegation)),
+        "join",
+        &json!({}),
+    );
     payer.connect(payer_link, village);
     shop.connect(shop_link, village);
 
@@ -166,10 +186,11 @@ fn pay_in_every_way(bank: &Counter, village: &str, [payer_link, shop_link]: [Lin
             Payee::WallCode => wall.clone(),
             Payee::Saved => saved["contacts"][0]["link"].clone(),
             Payee::AccountId => shop.account.clone(),
+            Payee::Alias => alias["handle"].clone(),
             Payee::Request => request["id"].clone(),
             Payee::Share => share.clone(),
         };
-        if funds != Funds::Account {
+        if matches!(funds, Funds::Limit | Funds::LimitInParts) {
             let order =
                 json!({ "uri": to, "amount_minor": price, "again": payee != Payee::SaleCode });
             let received = pay_from_limit(&payer.phone, &shop.phone, order, &row);
@@ -179,6 +200,10 @@ fn pay_in_every_way(bank: &Counter, village: &str, [payer_link, shop_link]: [Lin
         }
         let paid = match payee {
             Payee::Request | Payee::Share => payer.accept(&to),
+            _ if funds == Funds::Delegated => {
+                let order = json!({ "to": to, "amount_minor": price, "delegation": delegation });
+                payer.bank("/v1/payments", &row, order)
+            }
             _ => payer.pay(&to, &row),
         };
         assert_eq!(paid["id"].is_string(), payer_link == Link::Online, "{row}: {paid}");
