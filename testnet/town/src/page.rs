@@ -3,6 +3,7 @@
 
 use crate::town::paths;
 use anyhow::{Context, Result, bail, ensure};
+use brotli::enc::BrotliEncoderParams;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use hundi_node::pages::{GROUPS, Page, WALLET};
@@ -90,6 +91,11 @@ fn write(path: &Path, bytes: &[u8], level: Compression) -> Result<()> {
     if bytes.len() < PACKED_BYTES_MIN || path.ends_with("keeper.js") {
         return Ok(());
     }
+    if level == Compression::best() {
+        let mut compressed = Vec::new();
+        brotli::BrotliCompress(&mut &*bytes, &mut compressed, &BrotliEncoderParams::default())?;
+        fs::write(path.with_added_extension("br"), compressed).with_context(failed)?;
+    }
     let mut packer = GzEncoder::new(Vec::new(), level);
     packer.write_all(bytes)?;
     fs::write(&packed, packer.finish()?).with_context(failed)
@@ -121,12 +127,31 @@ fn compile(package: &str, profile: &str, target: &Path) -> Result<PathBuf> {
 #[cfg(test)]
 mod tests {
     use super::{GROUPS, WALLET, bare};
+    use hundi_node::pages::Words;
 
     #[test]
     fn groups_have_all_their_words_in_every_language_of_the_wallet() {
         let languages = GROUPS.languages();
         assert!(languages.iter().map(|it| it.0).eq(WALLET.languages().iter().map(|it| it.0)));
         assert!(languages.iter().all(|(_, words)| words.keys().eq(languages[0].1.keys())));
+    }
+
+    #[test]
+    fn features_have_all_their_words_in_every_language_of_the_wallet() {
+        let files = WALLET.files();
+        let keys = |name: String| {
+            Vec::from_iter(
+                serde_json::from_slice::<Words>(files[name.as_str()]).unwrap().into_keys(),
+            )
+        };
+        for folder in files.keys().filter_map(|name| name.strip_suffix("/app.js")) {
+            for (tag, _) in WALLET.languages() {
+                assert_eq!(
+                    keys(format!("{folder}/words/{tag}.json")),
+                    keys(format!("{folder}/words/en.json"))
+                );
+            }
+        }
     }
 
     #[test]

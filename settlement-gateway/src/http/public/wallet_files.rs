@@ -3,8 +3,9 @@
 
 use super::{PublicListener, PublicState};
 use crate::service::error::Problem;
+use axum::body::Bytes;
 use axum::extract::{Path as UrlPath, State};
-use axum::http::{HeaderMap, HeaderValue, header};
+use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use hundi_node::pages::kind;
 use std::collections::BTreeMap;
@@ -20,13 +21,23 @@ const MANIFEST_PLACEHOLDER: &str = "\"THE SET\"";
 const ON_DEMAND_PREFIX: &str = "/page/groups/";
 /// Response header that names the wallet version a file belongs to.
 const VERSION_HEADER: &str = "hundi-page";
-/// Suffix of a file's precompressed copy.
-const GZIP_SUFFIX: &str = ".gz";
+/// The encodings of precompressed copies with their file suffixes, best first.
+const ENCODINGS: [(&str, &str); 2] = [("br", ".br"), ("gzip", ".gz")];
+
+fn is_compressed_copy(name: &str) -> bool {
+    ENCODINGS.iter().any(|(_, suffix)| name.ends_with(suffix))
+}
+
+#[derive(Clone, Debug)]
+struct File {
+    bytes: Bytes,
+    hash: blake3::Hash,
+}
 
 /// The web wallet's static files, held in memory and versioned by a hash of their contents.
 #[derive(Clone, Debug)]
 pub struct Page {
-    files: BTreeMap<String, Vec<u8>>,
+    files: BTreeMap<String, File>,
     service_worker: String,
     version: String,
 }
@@ -67,22 +78,22 @@ impl Page {
                 }
                 let bytes = fs::read(&path).map_err(failed)?;
                 let name = path.strip_prefix(dir).unwrap_or(&path).to_string_lossy().into_owned();
-                files.insert(name, bytes);
+                files.insert(name, File { hash: blake3::hash(&bytes), bytes: bytes.into() });
             }
         }
         let mut hasher = blake3::Hasher::new();
-        for (name, bytes) in &files {
-            hasher.update(name.as_bytes()).update(blake3::hash(bytes).as_bytes());
+        for (name, file) in &files {
+            hasher.update(name.as_bytes()).update(file.hash.as_bytes());
         }
-        let source = files.remove(SERVICE_WORKER).and_then(|bytes| String::from_utf8(bytes).ok());
+        let source =
+            files.remove(SERVICE_WORKER).and_then(|file| String::from_utf8(file.bytes.into()).ok());
         let whole = files.contains_key("index.html") && files.contains_key("hundi.wasm");
         let Some(worker_source) =
             source.filter(|text| whole && text.contains(MANIFEST_PLACEHOLDER))
         else {
             return Err(PageError::Incomplete(dir.to_owned()));
         };
-        let names =
-            files.keys().filter(|name| !name.ends_with(GZIP_SUFFIX) && *name != "index.html");
+        let names = files.keys().filter(|name| !is_compressed_copy(name) && *name != "index.html");
         let names = names.map(|name| format!("/page/{name}"));
         let (later, names): (Vec<String>, Vec<String>) = ["/".to_owned()]
             .into_iter()
@@ -97,21 +108,31 @@ impl Page {
         })
     }
 
-    /// Builds the response for a file, using its gzip copy if the client accepts that encoding.
-    fn file_response(&self, name: &str, headers: &HeaderMap) -> Option<Response> {
-        let accepts = headers.get(header::ACCEPT_ENCODING).and_then(|it| it.to_str().ok());
-        let compressed = self.files.get(&format!("{name}{GZIP_SUFFIX}"));
-        let compressed =
-            compressed.filter(|_| accepts.is_some_and(|accepts| accepts.contains("gzip")));
-        let bytes =
-            compressed.or_else(|| self.files.get(name).filter(|_| !name.ends_with(GZIP_SUFFIX)))?;
-        let mut response = bytes.clone().into_response();
-        response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static(kind(name)));
-        response.headers_mut().insert(VERSION_HEADER, HeaderValue::from_str(&self.version).ok()?);
-        if compressed.is_some() {
-            let gzip = HeaderValue::from_static("gzip");
-            response.headers_mut().insert(header::CONTENT_ENCODING, gzip);
-        }
+    /// Builds the response for a file, in the best encoding that the client accepts. Its ETag saves
+    /// the service worker a second download.
+    fn file_response(&self, name: &str, request: &HeaderMap) -> Option<Response> {
+        let lists = |header, value: &str| {
+            request.get(header).and_then(|it| it.to_str().ok()).is_some_and(|it| it.contains(value))
+        };
+        let plain = self.files.get(name).filter(|_| !is_compressed_copy(name))?;
+        let compressed = ENCODINGS
+            .into_iter()
+            .filter(|(encoding, _)| lists(header::ACCEPT_ENCODING, encoding))
+            .find_map(|(encoding, suffix)| {
+                Some((encoding, self.files.get(&format!("{name}{suffix}"))?))
+            });
+        let file = compressed.map_or(plain, |(_, file)| file);
+        let etag = format!("\"{}\"", &file.hash.to_hex()[..16]);
+        let mut response = if lists(header::IF_NONE_MATCH, &etag) {
+            StatusCode::NOT_MODIFIED.into_response()
+        } else {
+            let encoding = compressed.map(|(encoding, _)| [(header::CONTENT_ENCODING, encoding)]);
+            ([(header::CONTENT_TYPE, kind(name))], encoding, file.bytes.clone()).into_response()
+        };
+        let headers = response.headers_mut();
+        headers.insert(header::ETAG, HeaderValue::from_str(&etag).ok()?);
+        headers.insert(header::VARY, HeaderValue::from_static("accept-encoding"));
+        headers.insert(VERSION_HEADER, HeaderValue::from_str(&self.version).ok()?);
         Some(response)
     }
 }
@@ -160,7 +181,19 @@ mod tests {
         write("hundi.wasm", "b");
         write("hundi.wasm.gz", "c");
         fs::create_dir(dir.path().join("words")).unwrap();
-        write("words/en.json", "{}");
+        write("words/en.json", "{ }");
+        write("hundi.wasm.br", "e");
+        let next = Page::read(dir.path()).unwrap();
+        let accepts = [(header::ACCEPT_ENCODING, HeaderValue::from_static("gzip, br"))];
+        let best = next.file_response("hundi.wasm", &accepts.into_iter().collect()).unwrap();
+        assert_eq!(best.headers()[header::CONTENT_ENCODING], "br");
+        // An unchanged file is not downloaded again, and joins the next version.
+        let cached =
+            [(header::IF_NONE_MATCH, plain.headers()[header::ETAG].clone())].into_iter().collect();
+        let unchanged = next.file_response("hundi.wasm", &cached).unwrap();
+        assert_eq!(unchanged.status(), StatusCode::NOT_MODIFIED);
+        assert_eq!(unchanged.headers()[VERSION_HEADER], next.version);
+        assert_eq!(next.file_response("words/en.json", &cached).unwrap().status(), StatusCode::OK);
         fs::create_dir(dir.path().join("groups")).unwrap();
         write("groups/app.js", "d");
         let page = Page::read(dir.path()).unwrap();

@@ -23,7 +23,9 @@ fn fetch_next(bank: &mut Counter, phone: &Window<'_>) {
     let words = page.join("words/en.json");
     let newer = std::fs::read_to_string(&words).unwrap().replace("Pay somebody", "Pay someone");
     std::fs::write(&words, newer).unwrap();
-    std::fs::remove_file(words.with_added_extension("gz")).unwrap();
+    for suffix in ["gz", "br"] {
+        drop(std::fs::remove_file(words.with_added_extension(suffix)));
+    }
     bank.serve(&page).unwrap();
     let found = "return navigator.serviceWorker.getRegistration().then((it) => it.update()).then(() => true, () => false)";
     phone.until(|| Ok(phone.run(found)? == true), "the page's next version").unwrap();
@@ -76,4 +78,32 @@ fn a_new_page_takes_no_scanned_link_off_the_screen() {
     handed_over(&ravi);
     ravi.until(|| Ok(ravi.run("return window.stays")? == true), "a page that stays").unwrap();
     ravi.sees("This is not a request for money").unwrap();
+}
+
+#[test]
+#[ignore = "browser: needs chromium, page"]
+fn a_rolling_upgrade_never_caches_two_versions() {
+    let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
+    keeps_page(&ravi);
+    // The service worker comes from a gateway with another version than the one that serves the files.
+    let page = bank.dir().join("mixed");
+    copy_dir(&paths::page().unwrap(), &page).unwrap();
+    let worker = std::fs::read_to_string(page.join("keeper.js")).unwrap();
+    let worker = worker.replace(r#""THE SET""#, r#"{ ..."THE SET", version: "other" }"#);
+    std::fs::write(page.join("keeper.js"), worker).unwrap();
+    bank.serve(&page).unwrap();
+    let update = "return navigator.serviceWorker.getRegistration().then((it) => it.update())
+        .then(({ installing }) => new Promise((done) => { installing.onstatechange = () => done(installing.state); })).catch(() => null)";
+    ravi.until(|| Ok(ravi.run(update)? == "redundant"), "a failed installation").unwrap();
+    let cached =
+        "return caches.open('hundi-other').then((it) => it.keys()).then((it) => it.length)";
+    assert_eq!(ravi.run(cached).unwrap(), 0);
+
+    // Screens that were never opened are available offline.
+    bank.close().unwrap();
+    ravi.run("document.body.replaceChildren(); location.reload()").unwrap();
+    ravi.sees("until").unwrap();
+    let load = "return import('/page/lazy.js').then((it) => it.loadFeature('statements')).then((it) => typeof it.Statements)";
+    assert_eq!(ravi.run(load).unwrap(), "function");
 }
