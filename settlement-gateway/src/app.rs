@@ -17,6 +17,7 @@ use crate::bank::task::{self, BankTaskError};
 use crate::base::bounds::{FREE_BYTES_MIN, PUBLISH_QUEUE_MAX};
 use crate::base::clock::Clock;
 use crate::config::Config;
+use crate::config::Options;
 use crate::config::android::Android;
 use crate::config::compat::CompatApi;
 use crate::http::admin::router;
@@ -122,6 +123,19 @@ pub async fn build_with_android(
     clock: Clock,
     android: Android,
 ) -> Result<Application, BuildError> {
+    build_with_options(config, clock, Options { android, ..Options::default() }).await
+}
+
+/// Like [`build_with_clock`], with further options.
+///
+/// # Errors
+/// See [`BuildError`].
+pub async fn build_with_options(
+    config: Config,
+    clock: Clock,
+    options: Options,
+) -> Result<Application, BuildError> {
+    let Options { android, penalty } = options;
     let Config {
         home, access, store, listen, api, monitoring, mdns, reach, peers, bluetooth, ..
     } = config;
@@ -155,7 +169,7 @@ pub async fn build_with_android(
         journal,
         db: register,
         records,
-        bank: loaded_bank,
+        bank: mut loaded_bank,
         restore: copied,
         operations,
         high_water,
@@ -192,6 +206,7 @@ pub async fn build_with_android(
     let keys = Arc::new(loaded.keys);
     let sealing = keys.sealing.first().map(|secret| secret.public());
     let publishing = Queue::from_channel("publish", &publish);
+    loaded_bank.0.set_penalty(penalty);
     let (bank, bank_task) = task::start_monitored(
         loaded_bank,
         Arc::clone(&keys),

@@ -12,6 +12,7 @@ use crate::keys::Access;
 use crate::storage::journal::JournalLocation;
 use compat::CompatApi;
 use export_columns::Column;
+use hundi_journal::renewal::Penalty;
 use hundi_node::daemon::Bluetooth;
 use hundi_node::home::Home;
 use hundi_risk::limit::Tiers;
@@ -62,6 +63,17 @@ pub struct Config {
     pub rescan: Duration,
     /// Graceful shutdown timeout.
     pub drain: Duration,
+}
+
+/// Optional configuration, from [`settings::Settings::options`]. Unlike [`Config`], it can gain
+/// fields without breaking callers.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Options {
+    /// The Android app and its integrity policy.
+    pub android: android::Android,
+    /// The penalty of new grants.
+    pub penalty: Penalty,
 }
 
 /// Configuration of the public listener, which serves the web wallet and customer API.

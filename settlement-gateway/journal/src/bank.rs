@@ -13,6 +13,7 @@ use crate::books::transaction::Transaction;
 use crate::intake::prepare::ReceiptCache;
 use crate::limits::SHARED_SECRETS_MAX;
 use crate::past::EventHistory;
+use crate::renewal::Penalty;
 use crate::state::apply::ApplyError;
 use crate::state::clearings::Correspondent;
 use crate::state::event::{Change, Event};
@@ -50,6 +51,7 @@ impl Default for Profile {
 pub struct Bank {
     pub(crate) network: Network,
     pub(crate) profile: Profile,
+    pub(crate) penalty: Penalty,
     pub(crate) state: State,
     /// The sealing (encryption) keys of all enrolled devices, indexed to check uniqueness.
     sealing: BTreeSet<SealingKey>,
@@ -91,11 +93,32 @@ impl Bank {
         let (trust, taken) = (Arc::new(Trust::new(network.clone())), ReceiptCache::default());
         let certificates = state.certificates.clone();
         let sealing = state.authors.values().map(|author| author.sealing).collect();
-        let date = None;
-        let mut bank =
-            Self { network, profile, state, sealing, past, verifier, shared, trust, taken, date };
+        let (date, penalty) = (None, Penalty::default());
+        let mut bank = Self {
+            network,
+            profile,
+            penalty,
+            state,
+            sealing,
+            past,
+            verifier,
+            shared,
+            trust,
+            taken,
+            date,
+        };
         certificates.iter().for_each(|record| bank.trust_certificate(record));
         bank
+    }
+
+    /// Sets the penalty of future renewals. It is configuration: snapshots do not include it.
+    pub fn set_penalty(&mut self, penalty: Penalty) {
+        self.penalty = penalty;
+    }
+
+    /// The penalty of future renewals.
+    pub fn penalty(&self) -> Penalty {
+        self.penalty
     }
 
     /// Applies the next stored event.

@@ -4,6 +4,7 @@
 use crate::books::account::CustomerId;
 use crate::fact::Fact;
 use crate::hold::HoldInput;
+use crate::renewal::Penalty;
 use crate::rules::renewal::RenewalSettings;
 use crate::state::Source;
 use alloc::boxed::Box;
@@ -92,8 +93,8 @@ impl GrantTerms {
             expiry_seconds: 24 * 3_600,
             claim_seconds: 7 * 24 * 3_600,
             unsettled_max: 10,
-            penalty_percent: 10,
-            penalty_floor_percent: 30,
+            penalty_percent: Penalty::default().percent,
+            penalty_floor_percent: Penalty::default().floor_percent,
             bearer: false,
             policy: None,
             display_name: None,

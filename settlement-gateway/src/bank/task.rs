@@ -278,7 +278,9 @@ impl BankThread {
             match load_checked(&self.journal, (&network, number), self.high_water.as_deref()) {
                 Ok(((bank, tally), records)) => {
                     tracing::warn!(events = bank.events(), "the journal is available again");
+                    let penalty = self.bank.penalty();
                     self.bank = bank;
+                    self.bank.set_penalty(penalty);
                     self.monitor.reloads.fetch_add(1, Ordering::SeqCst);
                     self.monitor.reset(tally, &self.bank);
                     // Republish all signed records: this gateway's peers have missed any that were

@@ -185,8 +185,8 @@ async fn run_until_signal(home: Home, settings: Settings) -> Result<Report, Fail
 
 async fn serve(home: Home, settings: Settings, shutdown: Arc<Notify>) -> Result<Report, Failure> {
     let is_text_log = settings.log_format == LogFormat::Text;
-    let android = settings.android().map_err(Failure::usage)?;
-    let application = app::build_with_android(settings.config(home), Clock::system(), android);
+    let options = settings.options().map_err(Failure::usage)?;
+    let application = app::build_with_options(settings.config(home), Clock::system(), options);
     let application = application.await.map_err(build_failure)?;
     if is_text_log {
         tell(format_args!("hundi-gateway: the API is at http://{}", application.address()));

@@ -113,7 +113,7 @@ async fn serve(args: &SandboxArgs, dir: PathBuf) -> Result<(), Failure> {
         given.map(|(key, text)| flag_setting("sandbox", key, text)).collect::<Vec<_>>(),
     )
     .map_err(Failure::usage)?;
-    let android = settings.android().map_err(Failure::usage)?;
+    let options = settings.options().map_err(Failure::usage)?;
     let mut config = settings.config(home);
     (config.earlier, config.desk.is_sandbox) = (args.earlier.clone(), true);
     let no_page = config.people.as_mut().filter(|it| page.is_none() && !it.page.exists());
@@ -122,7 +122,7 @@ async fn serve(args: &SandboxArgs, dir: PathBuf) -> Result<(), Failure> {
         public.page = write_placeholder_page(&dir).map_err(Failure::lacks)?;
     }
     let application =
-        app::build_with_android(config, Clock::movable(), android).await.map_err(build_failure)?;
+        app::build_with_options(config, Clock::movable(), options).await.map_err(build_failure)?;
     let bank = DemoClient {
         url: format!("http://{}", application.address()),
         token: application.token().to_owned(),

@@ -9,6 +9,7 @@ mod sources;
 
 pub use sources::{ReadFileError, from_environment, from_file};
 
+use super::Options;
 use super::android::{
     Android, IntegrityPolicy, Release, ReleaseError, SIGNALS_ALLOWED, parse_signals,
 };
@@ -20,6 +21,7 @@ use crate::base::time_zone::Zone;
 use crate::keys::Access;
 use crate::storage::journal::JournalLocation;
 use crate::storage::journal::postgres::{self, Address};
+use hundi_journal::renewal::Penalty;
 use hundi_node::command_line::{parse_loopback, parse_reach};
 use hundi_node::daemon::Bluetooth;
 use hundi_node::home::Home;
@@ -51,7 +53,7 @@ pub struct Key {
 }
 
 /// All supported settings.
-pub const KEYS: [Key; 42] = [
+pub const KEYS: [Key; 44] = [
     Key {
         name: "profile",
         allowed: "bank, or demo for a bank whose secrets are in files",
@@ -170,6 +172,16 @@ pub const KEYS: [Key; 42] = [
         name: "integrity_restrict",
         allowed: SIGNALS_ALLOWED,
         set: |it, text| parse_signals(text).map(|value| it.integrity.restrict = value),
+    },
+    Key {
+        name: "offline_penalty_percent",
+        allowed: "0 to 100",
+        set: |it, text| parse_percent(text, 0).map(|value| it.penalty.percent = value),
+    },
+    Key {
+        name: "offline_penalty_floor_percent",
+        allowed: "1 to 100",
+        set: |it, text| parse_percent(text, 1).map(|value| it.penalty.floor_percent = value),
     },
     Key {
         name: "compat",
@@ -380,6 +392,10 @@ fn parse_list<T>(text: &str, one: fn(&str) -> Option<T>) -> Option<Vec<T>> {
 }
 
 /// Parses a CIDR range or a single IP address.
+fn parse_percent(text: &str, least: u8) -> Option<u8> {
+    text.trim_end_matches(['%', ' ']).parse().ok().filter(|it| (least..=100).contains(it))
+}
+
 fn parse_network(text: &str) -> Option<ipnet::IpNet> {
     text.parse().ok().or_else(|| text.parse::<std::net::IpAddr>().ok().map(Into::into))
 }
@@ -405,6 +421,7 @@ pub struct Settings {
     public_page: Option<PathBuf>,
     android_app: Option<PathBuf>,
     integrity: IntegrityPolicy,
+    penalty: Penalty,
     compat: Vec<(CompatApi, SocketAddr)>,
     back_office: BackOffice,
     mdns: bool,
@@ -439,6 +456,7 @@ impl Default for Settings {
             public_url: None,
             public_page: None,
             android_app: None,
+            penalty: Penalty::default(),
             integrity: IntegrityPolicy::default(),
             compat: Vec::new(),
             back_office: BackOffice::default(),
@@ -573,6 +591,14 @@ impl Settings {
     pub fn android(&self) -> Result<Android, ReleaseError> {
         let release = self.android_app.as_deref().map(Release::read).transpose()?;
         Ok(Android { release, integrity: self.integrity.clone() })
+    }
+
+    /// Builds the options for `build_with_options`.
+    ///
+    /// # Errors
+    /// See [`ReleaseError`].
+    pub fn options(&self) -> Result<Options, ReleaseError> {
+        Ok(Options { android: self.android()?, penalty: self.penalty })
     }
 
     /// Builds the runtime configuration for the data directory `home`.

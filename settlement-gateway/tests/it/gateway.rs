@@ -5,13 +5,13 @@ use crate::command_line::unused;
 use hundi_gateway::app::{self, Application};
 use hundi_gateway::base::clock::Clock;
 use hundi_gateway::base::time_zone::Zone;
-use hundi_gateway::config::android::Android;
+use hundi_gateway::config::Options;
 use hundi_gateway::config::compat::CompatApi;
 use hundi_gateway::config::settings::{RawSetting, Settings};
 use hundi_gateway::config::{BackOffice, Config, PublicListener};
 use hundi_gateway::keys::{self, Membership};
 use hundi_gateway::storage::journal::JournalLocation;
-use hundi_gateway::storage::journal::postgres::{Address, Options, Postgres};
+use hundi_gateway::storage::journal::postgres::{self, Address, Postgres};
 use hundi_ledger::id::BankNumber;
 use hundi_node::home::Home;
 use hundi_people::Person;
@@ -67,7 +67,7 @@ pub fn set_midday_zone(dir: &Path) {
 impl Running {
     pub async fn start(home: &Home) -> Self {
         let desk = BackOffice { zone: midday_zone(), ..BackOffice::default() };
-        Self::start_with(home, None, desk, None, Clock::movable(), Android::default()).await
+        Self::start_with(home, None, desk, None, Clock::movable(), Options::default()).await
     }
 
     /// With an address for people, and one for the staff, that can have passkeys. The page is none that any browser would run.
@@ -93,7 +93,7 @@ impl Running {
         earlier: Option<&str>,
         clock: Clock,
     ) -> (Self, Api) {
-        Self::start_public(home, desk, earlier, clock, Android::default()).await
+        Self::start_public(home, desk, earlier, clock, Options::default()).await
     }
 
     /// Like `start_for_people`, with settings for the Android app.
@@ -104,8 +104,8 @@ impl Running {
             text: text.to_owned(),
         };
         let settings = settings.iter().chain(&[("public", "127.0.0.1:0")]).map(raw).collect();
-        let android = Settings::gather(settings).unwrap().android().unwrap();
-        Self::start_public(home, BackOffice::default(), None, Clock::movable(), android).await
+        let options = Settings::gather(settings).unwrap().options().unwrap();
+        Self::start_public(home, BackOffice::default(), None, Clock::movable(), options).await
     }
 
     async fn start_public(
@@ -113,7 +113,7 @@ impl Running {
         desk: BackOffice,
         earlier: Option<&str>,
         clock: Clock,
-        android: Android,
+        options: Options,
     ) -> (Self, Api) {
         let page = home.dir().join("page");
         std::fs::create_dir_all(&page).unwrap();
@@ -129,7 +129,7 @@ impl Running {
             desk,
             earlier,
             clock,
-            android,
+            options,
         )
         .await;
         let people = Api::new(running.people.clone().unwrap(), String::new());
@@ -142,9 +142,9 @@ impl Running {
         desk: BackOffice,
         earlier: Option<&str>,
         clock: Clock,
-        android: Android,
+        options: Options,
     ) -> Self {
-        let application = build(home, people, desk, earlier, &clock, android).await;
+        let application = build(home, people, desk, earlier, &clock, options).await;
         let earlier = application.earlier().next().map(|(_, address)| format!("http://{address}"));
         let people = application.people().map(str::to_owned);
         let address = application.address().to_string();
@@ -206,9 +206,10 @@ pub async fn place(home: &Home) -> JournalLocation {
     let (address, network) = (Address::parse(&address).unwrap(), home.network().unwrap().id());
     let place = JournalLocation::Database {
         address: Box::new(address.clone()),
-        options: Options::default(),
+        options: postgres::Options::default(),
     };
-    let migrate = move || Postgres::migrate(&address, Options::default(), network).unwrap();
+    let migrate =
+        move || Postgres::migrate(&address, postgres::Options::default(), network).unwrap();
     tokio::task::spawn_blocking(migrate).await.unwrap();
     place
 }
@@ -220,7 +221,7 @@ async fn build(
     desk: BackOffice,
     earlier: Option<&str>,
     clock: &Clock,
-    android: Android,
+    options: Options,
 ) -> Application {
     let store = place(home).await;
     loop {
@@ -230,7 +231,7 @@ async fn build(
             .into_iter()
             .collect();
         let config = Config { people, earlier, desk, store, ..Config::new(home.clone()) };
-        match app::build_with_android(config, clock.clone(), android.clone()).await {
+        match app::build_with_options(config, clock.clone(), options.clone()).await {
             Ok(application) => return application,
             Err(error) if format!("{error}").contains("in use by process") => {
                 tokio::time::sleep(Duration::from_millis(20)).await;

@@ -1,7 +1,10 @@
 //! Standing limits: set once, asked for, renewed, and there after a restart.
 
 use crate::client::Api;
-use crate::gateway::{Running, audited, init, open, until};
+use crate::gateway::{Running, audited, init, keep_in_directory, open, until};
+use hundi_gateway::storage::journal::JournalStore;
+use hundi_gateway::storage::journal::embedded::Embedded;
+use hundi_journal::event::Change;
 use serde_json::{Value, json};
 
 /// Serials and limits of the grants that something may still be promised under.
@@ -95,4 +98,30 @@ async fn who_waits_has_a_turn_at_a_busy_gateway() {
     };
     gateway.with(waits).await;
     gateway.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_configured_penalty_applies_to_manual_and_renewed_grants() {
+    keep_in_directory();
+    let dir = tempfile::tempdir().unwrap();
+    let home = init(&dir.path().join("bank"));
+    let settings = [("offline_penalty_percent", "2 %"), ("offline_penalty_floor_percent", "80")];
+    let (gateway, _) = Running::start_android(&home, &settings).await;
+    let network = gateway
+        .with(|api| {
+            let (asha, _) = open(api, "Asha", 71, 5_000, 100);
+            set(api, &asha.author.to_string(), 1_000);
+            api.read("/v1/status")["network"].as_str().unwrap().parse().unwrap()
+        })
+        .await;
+    gateway.stop().await;
+    let events =
+        Embedded::open(&dir.path().join("bank/journal"), network).unwrap().events().unwrap();
+    let penalties = events.into_iter().filter_map(|event| match event.change {
+        Change::GrantIssued { grant, .. } if !grant.limit.is_zero() => {
+            Some((grant.penalty_percent, grant.penalty_floor_percent))
+        }
+        _ => None,
+    });
+    assert_eq!(Vec::from_iter(penalties), [(2, 80); 2]);
 }

@@ -75,6 +75,32 @@ impl Default for OfflineAllowance {
     }
 }
 
+/// How unsettled payments reduce the largest offline payment that payees accept.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Penalty {
+    /// The reduction for each unsettled payment, in percent of the grant.
+    pub percent: u8,
+    /// The percentage of the grant that is always accepted.
+    pub floor_percent: u8,
+}
+
+impl Default for Penalty {
+    fn default() -> Self {
+        Self { percent: 10, floor_percent: 30 }
+    }
+}
+
+impl Penalty {
+    /// Returns `terms` with this penalty.
+    pub fn applied_to(self, terms: GrantTerms) -> GrantTerms {
+        GrantTerms {
+            penalty_percent: self.percent,
+            penalty_floor_percent: self.floor_percent,
+            ..terms
+        }
+    }
+}
+
 impl RenewalSettings {
     /// The effective limit: the owner's request, capped at the approved limit.
     pub fn in_force(&self) -> Amount {
@@ -272,7 +298,7 @@ impl Work<'_> {
                 display_name: name.cloned(),
                 ..GrantTerms::prefunded(limit)
             };
-            if self.issue_grant(*key, terms).is_err() {
+            if self.issue_grant(*key, self.bank.penalty.applied_to(terms)).is_err() {
                 // Checkpoints are full or the bank has no sealing key. A later renewal retries.
                 return;
             }

@@ -45,7 +45,7 @@ pub(crate) fn commands() -> Vec<Command> {
 async fn issue(Call { app, .. }: Call, body: IssueGrant) -> Result<IssuedGrant, Problem> {
     let (customer, row) = manage::find_open(&app, &body.account).await?;
     let author = parse_author(&app, &body.author)?;
-    let terms = terms(&body)?;
+    let terms = app.bank.ask(|bank| bank.penalty()).await?.applied_to(terms(&body)?);
     let mut inputs =
         enrol(&app, customer, row.currency, author, body.sealing_key.as_deref()).await?;
     // A new device with a zero limit only receives payments, so enrol it without an offline
