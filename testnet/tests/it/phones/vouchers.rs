@@ -23,7 +23,7 @@ fn vouchers(phone: &Window<'_>) {
     phone.sees("Pay somebody").unwrap();
     phone.run("document.querySelector('.purse').click()").unwrap();
     phone.sees("Vouchers").unwrap();
-    phone.run("[...document.querySelectorAll('.leads')].at(-1).click()").unwrap();
+    phone.press("Vouchers").unwrap();
     phone.sees("money as a code").unwrap();
 }
 
@@ -237,7 +237,7 @@ fn a_customer_makes_a_paper_and_a_bound_voucher_and_a_clerk_a_sheet() {
     ravi.press("Put it on my account").unwrap();
     seen(&ravi, "The money is on your account", "voucher-short");
     ravi.press("Done").unwrap();
-    scan(&ravi, "Pay somebody", &message, "Your account already received this voucher");
+    scan(&ravi, "Pay somebody", &message, "It is not new money");
     ravi.press("Done").unwrap();
 
     asha.press("Done").unwrap();
