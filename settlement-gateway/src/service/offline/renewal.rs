@@ -16,6 +16,7 @@ use hundi_ledger::limits::NAME_BYTES_MAX;
 use hundi_ledger::money::{Amount, Currency};
 use hundi_node::money::decimals;
 use std::sync::Arc;
+use unicode_segmentation::UnicodeSegmentation;
 
 /// Builds the command that tops up a device's offline spending limit. It includes the account
 /// holder's name if the settings say to show it to payees.
@@ -79,13 +80,15 @@ pub(crate) fn guardian_cap(allowance: &Allowance, currency: Currency) -> Option<
     minor.map(|minor| Amount::new(minor).unwrap_or(Amount::MAX))
 }
 
-/// Truncates a customer's name to fit in a signed offline spending allowance (grant), at a word
-/// boundary if possible.
+/// Fits a customer's name into a signed offline spending allowance (grant). A longer name is cut
+/// between graphemes and ends in an ellipsis, so that payers do not take it for the whole name.
 pub(crate) fn truncate_name(name: &str) -> Text<NAME_BYTES_MAX> {
-    let end = (0..=name.len().min(NAME_BYTES_MAX)).rev().find(|at| name.is_char_boundary(*at));
-    let (fits, rest) = name.split_at(end.unwrap_or(0));
-    let is_cut =
-        !fits.ends_with(char::is_whitespace) && rest.starts_with(|it: char| !it.is_whitespace());
-    let words = fits.rsplit_once(char::is_whitespace).filter(|_| is_cut).map(|(words, _)| words);
-    Text::new(words.unwrap_or(fits).trim()).unwrap_or_default()
+    const MARK: &str = "…";
+    let name = name.trim();
+    if name.len() <= NAME_BYTES_MAX {
+        return Text::new(name).unwrap_or_default();
+    }
+    let boundaries = name.grapheme_indices(true).map(|(at, _)| at);
+    let end = boundaries.take_while(|at| at + MARK.len() <= NAME_BYTES_MAX).last().unwrap_or(0);
+    Text::new([name[..end].trim_end(), MARK].concat().as_str()).unwrap_or_default()
 }
