@@ -252,7 +252,10 @@ impl<T: Serialize + DeserializeOwned + PartialEq> Collection<T> {
 
     fn damaged(&self, error: &serde_json::Error) -> StoreError {
         let place = format!("database collection `{}`", self.kind);
-        StoreError::Refused { place, error: error.to_string() }
+        // Serde's message may quote a value, such as a phone number, and this error is logged.
+        let error =
+            format!("invalid record ({:?} error at column {})", error.classify(), error.column());
+        StoreError::Refused { place, error }
     }
 }
 

@@ -86,10 +86,11 @@ impl Invitation {
     /// Parses an invitation row. A corrupt row is logged and skipped, but not deleted.
     pub(super) fn read(mut row: Columns) -> Option<Self> {
         let (id, name) = (row.bytes(), row.text()?);
-        let read = id.and_then(|id| Self::read_remaining(InvitationId(id), name.clone(), row));
+        let read = id.and_then(|id| Self::read_remaining(InvitationId(id), name, row));
         if read.is_none() {
             tracing::warn!(
-                "skipping the invitation for {name:?}: its database row is invalid; check for manual edits"
+                id = id.map(|it| data_encoding::HEXLOWER.encode(&it)),
+                "skipping an invitation: its database row is invalid; check for manual edits"
             );
         }
         read

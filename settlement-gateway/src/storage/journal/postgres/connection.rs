@@ -52,6 +52,11 @@ pub(super) enum PgError {
 
 /// Formats a driver error with its cause, and adds a hint if the server lacks TLS.
 fn describe_error(error: &tokio_postgres::Error) -> String {
+    // Omit the server's DETAIL line: it quotes rows and keys, which may hold personal data.
+    if let Some(cause) = error.as_db_error() {
+        let hint = cause.hint().map(|hint| format!("\nHINT: {hint}")).unwrap_or_default();
+        return format!("{error}: {}: {}{hint}", cause.severity(), cause.message());
+    }
     let cause = error.source().map(|cause| format!(": {cause}")).unwrap_or_default();
     let way = if cause.contains("does not support TLS") {
         "; on a trusted network, add `sslmode=disable` to the database URL"
