@@ -1,6 +1,7 @@
 //! Utilities without business logic: clock, resource limits, IDs, name search and formatting.
 
 pub(crate) mod account_number;
+pub(crate) mod alias_handle;
 pub(crate) mod bounds;
 pub mod clock;
 pub(crate) mod drain;

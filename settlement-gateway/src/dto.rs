@@ -5,6 +5,7 @@
 //! misspellings.
 
 pub mod accounts;
+pub(crate) mod aliases;
 pub mod books;
 pub mod cases;
 pub mod cash;

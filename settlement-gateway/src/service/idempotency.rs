@@ -13,6 +13,7 @@ const BYTES_MAX: usize = 255;
 /// The kind of operation that an idempotency key identifies. Each kind is a separate namespace.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum IdempotencyScope {
+    Alias,
     Payment,
     Refund,
     Request,
@@ -32,6 +33,7 @@ impl IdempotencyScope {
             Problem::input(detail).with_code("no-key")
         })?;
         let mut hasher = blake3::Hasher::new_derive_key(match self {
+            IdempotencyScope::Alias => "hundi 2026 payment alias",
             IdempotencyScope::Payment => "hundi 2026 online payment",
             IdempotencyScope::Refund => "hundi 2026 online refund",
             IdempotencyScope::Request => "hundi 2026 request for money",

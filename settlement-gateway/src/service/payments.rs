@@ -1,6 +1,7 @@
 //! Online payments, refunds, payment requests, split bills and sweeps.
 
 pub(crate) mod activity;
+pub(crate) mod aliases;
 pub(crate) mod complaints;
 pub(crate) mod contacts;
 pub(crate) mod execute;

@@ -18,7 +18,8 @@ use super::offline::{
     villages,
 };
 use super::payments::{
-    complaints, contacts, list, pay, receipt_codes, refunds, requests, split_bills, sweep_rules,
+    aliases, complaints, contacts, list, pay, receipt_codes, refunds, requests, split_bills,
+    sweep_rules,
 };
 use super::posting::{holds, kill_switches, lookup};
 use super::reports::{auditor_workbook, journal, reconciliation};
@@ -114,6 +115,7 @@ pub(crate) static CUSTOMER_COMMANDS: LazyLock<Vec<Command<CurrentCustomer>>> =
             (
                 "Payments",
                 vec![
+                    aliases::commands(),
                     contacts::commands(),
                     pay::commands(),
                     mandates::pay::commands(),

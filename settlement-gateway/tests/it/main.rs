@@ -2,6 +2,7 @@
 //! line, and the binary killed under load.
 #![allow(clippy::unwrap_used, missing_docs, unreachable_pub)]
 
+mod aliases;
 mod android_app;
 mod api;
 mod brokers;

@@ -49,7 +49,8 @@ pub(crate) fn customer_scopes((is_change, path): Route) -> RequiredScopes {
     match (is_change, of, path) {
         (_, "webhooks", _) => Some(&[Manage, Read]),
         (false, "keys" | "passkeys", _) => None,
-        (false, ..) => Some(&[Read]),
+        (false, ..) | (true, "payees", _) => Some(&[Read]),
+        (true, "aliases", _) => Some(&[TakePayments]),
         (true, _, "/v1/requests" | "/v1/requests/{id}/withdraw" | "/v1/vouchers/take") => {
             Some(&[TakePayments])
         }

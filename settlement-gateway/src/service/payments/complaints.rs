@@ -97,6 +97,7 @@ async fn record_rejection(
         currency: row.currency.code(),
         to: body["to"]
             .as_str()
+            .map(|to| if super::payees::find_handle(to).is_some() { "an alias" } else { to })
             .filter(|to| to.chars().count() <= TO_CHARS_MAX)
             .unwrap_or_default()
             .to_owned(),

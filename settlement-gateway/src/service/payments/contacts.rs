@@ -1,7 +1,8 @@
 //! Contacts: payees that a customer has saved under a name. The list includes the contacts saved on
 //! the customer's phones, under the same names.
 
-use super::payees;
+use super::aliases::single_use;
+use super::payees::{self, ResolvedPayee};
 use crate::base::name_search::normalise_name;
 use crate::service::command::{change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
@@ -14,6 +15,8 @@ use hundi_journal::account::CustomerId;
 use hundi_ledger::id::AuthorId;
 use hundi_node::pasted::pasted;
 use std::collections::BTreeSet;
+use std::fmt;
+use std::str::FromStr;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
@@ -26,10 +29,47 @@ pub(crate) fn commands() -> Vec<Command> {
 /// Maximum number of contacts per customer.
 pub(crate) const CONTACTS_MAX: usize = 200;
 
-/// A stored contact, with the account that saved it (`own`) and the account it refers to (`payee`).
+/// Distinguishes an alias's ID from an account ID.
+const ALIAS_PREFIX: &str = "alias-";
+
+/// The payee of a contact. One that was saved by an alias refers to the alias's ID, so it survives
+/// rotation and ends with revocation.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum ContactPayee {
+    Account(CustomerId),
+    Alias([u8; 16]),
+}
+
+impl ContactPayee {
+    fn of(payee: &ResolvedPayee) -> Self {
+        payee.alias.as_ref().map_or(Self::Account(payee.account.0), |it| Self::Alias(it.terms().id))
+    }
+}
+
+impl fmt::Display for ContactPayee {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Account(account) => write!(out, "{account}"),
+            Self::Alias(id) => write!(out, "{ALIAS_PREFIX}{}", CustomerId(*id)),
+        }
+    }
+}
+
+impl FromStr for ContactPayee {
+    type Err = <CustomerId as FromStr>::Err;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        match text.strip_prefix(ALIAS_PREFIX) {
+            Some(id) => id.parse().map(|CustomerId(id)| Self::Alias(id)),
+            None => text.parse().map(Self::Account),
+        }
+    }
+}
+
+/// A stored contact, with the account that saved it (`own`) and its payee.
 struct ResolvedContact {
     own: CustomerId,
-    payee: CustomerId,
+    payee: ContactPayee,
     stored: StoredContact,
 }
 
@@ -49,7 +89,7 @@ async fn load_contacts(app: &Service, me: &Customer) -> Result<Vec<ResolvedConta
         let payee = |text: &str| {
             let device = || {
                 let author = text.parse::<AuthorId>().ok().filter(|it| it.bank == bank.number())?;
-                bank.authors().get(&author.key).map(|resolved| resolved.customer)
+                bank.authors().get(&author.key).map(|it| ContactPayee::Account(it.customer))
             };
             text.parse().ok().or_else(device)
         };
@@ -63,16 +103,28 @@ async fn load_contacts(app: &Service, me: &Customer) -> Result<Vec<ResolvedConta
     Ok(resolved)
 }
 
-/// Finds the account of the contact with this name, ignoring case. Fails if the name is ambiguous.
-pub(crate) async fn find_by_name(
+pub(crate) async fn is_saved(
+    app: &Service,
+    me: &Customer,
+    payee: &ResolvedPayee,
+) -> Result<bool, Problem> {
+    Ok(load_contacts(app, me).await?.iter().any(|it| it.payee == ContactPayee::of(payee)))
+}
+
+/// Finds a contact by its `account` field, or by its name, ignoring case. Fails if the name is
+/// ambiguous.
+pub(crate) async fn find(
     app: &Service,
     me: &Customer,
     name: &str,
-) -> Result<Option<CustomerId>, Problem> {
+) -> Result<Option<ContactPayee>, Problem> {
     let wanted = normalise_name(pasted(name));
-    let has_name = |it: &ResolvedContact| normalise_name(&it.stored.name) == wanted;
+    let has_name = |it: &ResolvedContact| match name.parse::<ContactPayee>() {
+        Ok(payee) => it.payee == payee,
+        Err(_) => normalise_name(&it.stored.name) == wanted,
+    };
     let found = load_contacts(app, me).await?.into_iter().filter(has_name).map(|it| it.payee);
-    let found: BTreeSet<CustomerId> = found.collect();
+    let found: BTreeSet<ContactPayee> = found.collect();
     if found.len() > 1 {
         let detail =
             "several contacts have this name: choose one from the list, or enter a phone number";
@@ -84,7 +136,7 @@ pub(crate) async fn find_by_name(
 fn render(mut resolved: Vec<ResolvedContact>) -> Contacts {
     let is_of_phone = |it: &ResolvedContact| it.stored.author.parse::<AuthorId>().is_ok();
     let on_phones = resolved.iter().filter(|it| is_of_phone(it)).map(|it| it.payee);
-    let on_phones: BTreeSet<CustomerId> = on_phones.collect();
+    let on_phones: BTreeSet<ContactPayee> = on_phones.collect();
     // If a payee was saved both online and on a phone, the name from the phone wins.
     resolved.retain(|it| is_of_phone(it) || !on_phones.contains(&it.payee));
     let contact =
@@ -108,8 +160,10 @@ async fn save_contact(
     app.cache.check_lookup_rate(&me.key)?;
     let own = me.account(None)?.0;
     let currencies: Vec<_> = me.accounts.iter().map(|(_, row)| row.currency).collect();
-    let (payee, _) = payees::resolve_payee(&app, &me, &body.who, &currencies).await?.account;
-    if me.owns(&payee) {
+    let resolved = payees::resolve_payee(&app, &me, &body.who, &currencies).await?;
+    resolved.alias.iter().try_for_each(|it| single_use::require_reusable(it.terms()))?;
+    let payee = ContactPayee::of(&resolved);
+    if me.owns(&resolved.account.0) {
         let detail = "you cannot save your own account as a contact";
         return Err(Problem::input(detail).with_code("same-account"));
     }
@@ -136,7 +190,7 @@ async fn remove_contact(
     Call { app, by: me, .. }: Call,
     body: ForgetContact,
 ) -> Result<Contacts, Problem> {
-    let payee: CustomerId = parse(&body.account, "account")?;
+    let payee: ContactPayee = parse(&body.account, "account")?;
     let resolved = load_contacts(&app, &me).await?.into_iter().filter(|it| it.payee == payee);
     // Saving a contact with an empty name deletes it.
     let nameless = resolved.map(|it| (it.own, StoredContact { name: String::new(), ..it.stored }));

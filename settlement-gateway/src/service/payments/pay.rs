@@ -1,11 +1,16 @@
 //! Online payments: look up a payee, pay, and read a payment. The routes of the last two are in
 //! `mandates::pay`.
 
+use super::aliases::single_use;
 use super::execute::{self, transfer};
-use super::{payees, payment_codes};
+use super::payees::Identified;
+use super::{contacts, payees, payment_codes};
+use crate::base::alias_handle::Form;
 use crate::base::payment_id::PaymentId;
+use crate::dto::aliases::{FindPayee, PayeePreview};
 use crate::service::accounts::cash_slips;
-use crate::service::command::read;
+use crate::service::command::{change, read};
+use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
 use crate::service::posting::lookup;
@@ -21,13 +26,21 @@ use hundi_ledger::money::{Amount, Currency};
 use hundi_node::money::parse_currency;
 
 pub(crate) fn commands() -> Vec<Command> {
-    vec![read("/v1/payees/{who}", "Look up a payee", look_up_payee)]
+    vec![
+        read("/v1/payees/{who}", "Look up a payee", look_up_payee),
+        change(Authenticated, "/v1/payees", "Look up a payee, keeping it out of the URL", preview),
+    ]
 }
 
-async fn look_up_payee(Call { app, by: me, at: payee_text, .. }: Call) -> Result<Payee, Problem> {
+async fn look_up_payee(call: Call) -> Result<Payee, Problem> {
+    let who = call.at.clone();
+    Ok(preview(call, FindPayee { who }).await?.payee)
+}
+
+async fn preview(Call { app, by: me, .. }: Call, body: FindPayee) -> Result<PayeePreview, Problem> {
     app.cache.check_lookup_rate(&me.key)?;
     let own: Vec<Currency> = me.accounts.iter().map(|(_, row)| row.currency).collect();
-    let found = payees::resolve_payee(&app, &me, &payee_text, &own).await?;
+    let found = payees::resolve_for_preview(&app, &me, &body.who, &own).await?;
     match found
         .request
         .as_ref()
@@ -46,17 +59,20 @@ async fn look_up_payee(Call { app, by: me, at: payee_text, .. }: Call) -> Result
         Some((asked, None)) => payment_codes::check_not_expired(asked, app.clock.now())?,
         None => {}
     }
+    let is_contact = contacts::is_saved(&app, &me, &found).await?;
+    let alias_scope = found.alias.as_ref().map(|it| it.terms().scope);
     let (memo, asked) = (found.memo(), found.request);
     let (customer, row) = found.account;
-    Ok(Payee {
-        account: customer.to_string(),
+    let payee = Payee {
+        account: found.alias.map_or_else(|| customer.to_string(), |it| it.address),
         name: row.name,
         currency: row.currency.code(),
         amount_minor: asked.and_then(|asked| asked.amount).map(Amount::minor),
         memo,
         is_shop: is_shop(&app, customer).await?,
         asks_place: risk::needs_location(&app, Some(customer)).await?,
-    })
+    };
+    Ok(PayeePreview { payee, alias_scope, is_contact })
 }
 
 /// Whether the account belongs to a verified merchant.
@@ -77,7 +93,11 @@ pub(crate) async fn pay(
     {
         return check_review_state(before, body);
     }
-    if paid.as_ref().is_err_and(|why| why.has_code("funds") || why.has_code("no-payee")) {
+    let reveals_payee = |why: &Problem| {
+        ["funds", "no-payee", "other-currency"].iter().any(|code| why.has_code(code))
+            || !why.is_server_error() && payees::find_handle(&body.to).is_some()
+    };
+    if paid.as_ref().is_err_and(reveals_payee) {
         // These failures let a caller test whether an account exists without paying anything, so
         // they count towards the rate limit on payee look-ups.
         app.cache.check_lookup_rate(&me.key)?;
@@ -123,7 +143,17 @@ pub(crate) async fn find_original(
     let asked = payees::decode_payment_code(app, &body.to).ok();
     let sale =
         asked.as_ref().and_then(|it| payment_codes::single_use_reference(it, app.clock.now()));
-    for reference in [key].into_iter().chain(sale) {
+    let mut once = None;
+    match payees::identify(app, me.actor(), &body.to, &[]).await {
+        Ok(Identified::Alias(alias)) => {
+            if let Some(reference) = single_use::reference(alias.terms()) {
+                once = single_use::is_retry(app, key, reference).await?.then_some(reference);
+            }
+        }
+        Err(error) if error.is_server_error() => return Err(error),
+        _ => {}
+    }
+    for reference in [key].into_iter().chain(sale).chain(once) {
         let before = match lookup::read(app, PaymentId(reference)).await {
             Err(none) if none.is_not_found() => continue,
             before => before?,
@@ -138,9 +168,15 @@ pub(crate) async fn find_original(
             None => was_first(),
         };
         let currency = parse_currency(&before.currency).map_err(Problem::conflict)?;
-        let is_payee = match payees::resolve_payee(app, me.actor(), &body.to, &[currency]).await {
-            Ok(found) => found.account.0.to_string() == before.to,
-            Err(gone) if gone.is_not_found() => true,
+        let is_payee = match payees::identify(app, me.actor(), &body.to, &[currency]).await {
+            Ok(Identified::Account(found)) => found.account.0.to_string() == before.to,
+            Ok(Identified::Alias(alias)) => {
+                CustomerId(alias.terms().account).to_string() == before.to
+            }
+            // A handle never disappears, so an unknown one was not the original payee.
+            Err(gone) if gone.is_not_found() => {
+                payees::find_handle(&body.to).is_none_or(|(_, form)| form == Form::Bare)
+            }
             Err(error) => return Err(error),
         };
         if owns_account(me, &before.from)
@@ -184,12 +220,17 @@ async fn submit_payment(
         }
         _ => None,
     };
-    let (reference, recalled) = (sale.unwrap_or(key), decode_entries(&body.entries)?);
+    let once = match resolved_payee.alias.as_ref().and_then(|it| single_use::reference(it.terms()))
+    {
+        Some(_) if lookup::find_posted(app, key).await?.is_some() => None,
+        once => once,
+    };
+    let (reference, recalled) = (sale.or(once).unwrap_or(key), decode_entries(&body.entries)?);
     let (to, to_row) = resolved_payee.account;
     let mut terms = ScreeningOptions::from_location(body.place)?;
     // A payment of a single-use code cannot be held for review: the waiting merchant would never be
-    // notified.
-    if sale.is_none() {
+    // notified. Nor can one to a single-use alias, which a declined review would use up.
+    if sale.or(once).is_none() {
         terms = terms.allow_review_hold(
             body.may_wait
                 .then(|| body.wait_s.unwrap_or(HOLD_SECONDS_MAX).clamp(1, HOLD_SECONDS_MAX)),
@@ -212,6 +253,9 @@ async fn submit_payment(
             to_row.name
         ))
         .with_code("other-currency"));
+    }
+    if once.is_some() {
+        return single_use::pay(app, me, key, &paid).await;
     }
     let done = transfer(app, me, &paid).await;
     done.map_err(|refused| match &resolved_payee.request {

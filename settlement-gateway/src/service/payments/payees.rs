@@ -1,8 +1,10 @@
-//! Payee resolution: finds an account by payment code (QR), phone number, account number, device ID
-//! or contact name.
+//! Payee resolution: finds an account by payment code (QR), alias, phone number, account number,
+//! device ID or contact name.
 
-use super::contacts;
+use super::aliases::resolve::{self, FoundAlias};
+use super::contacts::{self, ContactPayee};
 use crate::base::account_number::AccountNumber;
+use crate::base::alias_handle::{Form, Handle};
 use crate::service::Service;
 use crate::service::accounts::manage;
 use crate::service::current_customer::{Customer, find_open_account};
@@ -17,13 +19,15 @@ use hundi_node::link;
 use hundi_node::money::show;
 use hundi_node::pasted::pasted_whole;
 
-/// Input of at least this length is a payment code. Names and numbers are always shorter.
+/// Input of at least this length is a payment code, or a message with an alias. Names and numbers
+/// are always shorter.
 const CODE_BYTES_MIN: usize = 100;
 
 /// A payee's account, with the decoded payment request if the payer supplied a payment code.
 pub(crate) struct ResolvedPayee {
     pub(crate) account: (CustomerId, AccountRow),
     pub(crate) request: Option<PaymentRequest>,
+    pub(crate) alias: Option<FoundAlias>,
 }
 
 impl ResolvedPayee {
@@ -53,27 +57,91 @@ pub(crate) fn memo(asked: &PaymentRequest) -> Option<String> {
     Some(asked.memo.to_string()).filter(|memo| !memo.is_empty())
 }
 
-/// Resolves a payment code, number or contact name to an account, preferring one in a `wanted`
-/// currency.
+/// The payee that a text refers to, before an alias is checked.
+pub(crate) enum Identified {
+    Account(Box<ResolvedPayee>),
+    Alias(Box<FoundAlias>),
+}
+
+/// Resolves a payment code, alias, number or contact name to an account, preferring one in a
+/// `wanted` currency. Fails for an alias that has ended.
 pub(crate) async fn resolve_payee(
     app: &Service,
     me: &Customer,
     text: &str,
     wanted: &[Currency],
 ) -> Result<ResolvedPayee, Problem> {
-    if text.len() >= CODE_BYTES_MIN {
-        let asked = decode_payment_code(app, text)?;
-        let account = find(app, &asked.payee.to_string(), wanted).await?;
-        return Ok(ResolvedPayee { account, request: Some(asked) });
-    }
-    let account = match find(app, text, wanted).await {
-        Err(unknown) if unknown.is_not_found() => {
-            let payee = contacts::find_by_name(app, me, text).await?.ok_or(unknown)?;
-            find(app, &payee.to_string(), wanted).await?
+    match identify(app, me, text, wanted).await? {
+        Identified::Account(payee) => Ok(*payee),
+        Identified::Alias(alias) => {
+            alias.check(app).await?;
+            let account = CustomerId(alias.terms().account);
+            let row = find_open_account(app, account).await?.ok_or_else(resolve::ended)?;
+            Ok(ResolvedPayee { account: (account, row), request: None, alias: Some(*alias) })
         }
-        found => found?,
+    }
+}
+
+/// Like [`resolve_payee`], but also tries a plain name as a handle. That is safe only where the payer
+/// confirms the result: a payment to the deleted contact "Ravi" must not reach `@ravi`.
+pub(crate) async fn resolve_for_preview(
+    app: &Service,
+    me: &Customer,
+    text: &str,
+    wanted: &[Currency],
+) -> Result<ResolvedPayee, Problem> {
+    match (resolve_payee(app, me, text, wanted).await, Handle::find(text)) {
+        (Err(unknown), Some((handle, Form::Name))) if unknown.is_not_found() => {
+            resolve_payee(app, me, &handle.fragment(), wanted).await
+        }
+        (found, _) => found,
+    }
+}
+
+/// Finds the handle in a text, unless the text could be a plain name.
+pub(crate) fn find_handle(text: &str) -> Option<(Handle, Form)> {
+    Handle::find(text).filter(|(_, form)| *form != Form::Name)
+}
+
+/// Finds the payee that a text refers to, even by an alias that has ended. Codes, numbers and
+/// contact names take precedence over handles, so that claiming a handle cannot redirect them.
+pub(crate) async fn identify(
+    app: &Service,
+    me: &Customer,
+    text: &str,
+    wanted: &[Currency],
+) -> Result<Identified, Problem> {
+    let direct = |account, request| {
+        Identified::Account(Box::new(ResolvedPayee { account, request, alias: None }))
     };
-    Ok(ResolvedPayee { account, request: None })
+    let unknown = if text.len() >= CODE_BYTES_MIN {
+        match decode_payment_code(app, text) {
+            Ok(asked) => {
+                return Ok(direct(find(app, &asked.payee.to_string(), wanted).await?, Some(asked)));
+            }
+            Err(unknown) if unknown.has_code("no-code") => unknown,
+            Err(error) => return Err(error),
+        }
+    } else {
+        match find(app, text, wanted).await {
+            Err(unknown) if unknown.is_not_found() => unknown,
+            found => return Ok(direct(found?, None)),
+        }
+    };
+    let handle = find_handle(text);
+    let contact = match handle {
+        Some((_, Form::Link(_))) => None,
+        _ => contacts::find(app, me, text).await?,
+    };
+    let alias = match (contact, handle) {
+        (Some(ContactPayee::Account(payee)), _) => {
+            return Ok(direct(find(app, &payee.to_string(), wanted).await?, None));
+        }
+        (Some(ContactPayee::Alias(id)), _) => resolve::by_contact(app, me, id).await?,
+        (None, Some(handle)) => resolve::by_handle(app, me, &handle).await?.ok_or_else(no_payee)?,
+        (None, None) => return Err(unknown),
+    };
+    Ok(Identified::Alias(Box::new(alias)))
 }
 
 /// Decodes the payment code of a device at this bank. Accepts expired codes, so that callers can
@@ -127,11 +195,13 @@ pub(crate) async fn find(
         }
         first.get_or_insert((customer, row));
     }
-    first.ok_or_else(|| {
-        let detail =
-            "no payee found with this phone number, account number or name: check it, and enter the full number";
-        Problem::not_found(detail).with_code("no-payee")
-    })
+    first.ok_or_else(no_payee)
+}
+
+fn no_payee() -> Problem {
+    let detail = "no payee found with this phone number, account number or name: check it, and enter \
+        the full number, or an alias with its @";
+    Problem::not_found(detail).with_code("no-payee")
 }
 
 /// Finds the account with this short account number. Returns nothing if the number is ambiguous.

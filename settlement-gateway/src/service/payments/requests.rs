@@ -1,6 +1,7 @@
 //! Payment requests: a payee asks for money, and the payer accepts, declines or lets the request
 //! expire.
 
+use super::aliases::single_use;
 use super::execute::transfer;
 use super::pay::{decode_entries, is_shop, owns_account};
 use super::{payees, split_bills};
@@ -84,7 +85,9 @@ async fn validate_and_store(
     let (payee, row) = me.account(body.to.as_deref())?;
     kill_switches::check(app, *payee, PaymentFeature::Requests).await?;
     app.cache.check_lookup_rate(&me.key)?;
-    let (payer, asked) = payees::resolve_payee(app, me, &body.from, &[row.currency]).await?.account;
+    let named = payees::resolve_payee(app, me, &body.from, &[row.currency]).await?;
+    named.alias.iter().try_for_each(|it| single_use::require_reusable(it.terms()))?;
+    let (payer, asked) = named.account;
     let amount = Amount::new(body.amount_minor)?;
     if amount.is_zero() {
         return Err(Problem::input("the amount must be greater than zero").with_code("amount"));

@@ -8,6 +8,7 @@ use super::requests::{expiry_time, notice, request_state_error};
 use super::{payees, payment_codes};
 use crate::bank::handle::AskBankError;
 use crate::base::payment_id::PaymentId;
+use crate::dto::aliases::AliasScope;
 use crate::dto::holds::{Hold as HoldResponse, OpenHold, RequestedShare};
 use crate::service::command::{act, change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
@@ -156,6 +157,10 @@ async fn draft(
         // merchant would not be notified and the code could be paid again.
         let detail = "this code is for one payment by one person: use the shop's reusable code";
         return Err(Problem::conflict(detail).with_code("sale"));
+    }
+    if named.alias.as_ref().is_some_and(|it| it.terms().scope != AliasScope::General) {
+        let detail = "this alias is for one payer or one payment: ask for a general alias";
+        return Err(Problem::conflict(detail).with_code("alias-scope"));
     }
     let (to, row) = named.account;
     let (mut shares, mut sum) = (Vec::with_capacity(body.shares.len()), Amount::ZERO);

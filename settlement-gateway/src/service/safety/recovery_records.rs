@@ -15,6 +15,7 @@ use crate::dto::kill_switches::{Group, PaymentFeature};
 use crate::dto::staff::Role;
 use crate::service::error::Problem;
 use crate::service::{Service, random};
+use crate::storage::db::aliases::Claim;
 use crate::storage::db::compat::Token;
 use crate::storage::db::mandate_log;
 use crate::storage::db::payments::RefundKey;
@@ -142,6 +143,11 @@ pub(crate) enum Fact {
         account: CustomerId,
         mcc: Option<u16>,
     },
+    /// Binds a handle, identified by its hash, to a payment alias.
+    AliasClaimed(Claim),
+    AliasRevoked {
+        alias: Id,
+    },
 }
 
 /// The assignment of an account to a customer login.
@@ -191,6 +197,8 @@ impl Fact {
             Self::Allowance { ward, guardian, .. } => ("allowance", [*ward, *guardian].concat()),
             Self::Closed { .. }
             | Self::Erased { .. }
+            | Self::AliasClaimed(_)
+            | Self::AliasRevoked { .. }
             | Self::Revoked { .. }
             | Self::SecretRetired { .. }
             | Self::SheetCancelled { .. }
@@ -215,6 +223,7 @@ impl Fact {
             self,
             Self::Till(_)
                 | Self::TillExplained { .. }
+                | Self::AliasClaimed(_)
                 | Self::TillCash { .. }
                 | Self::TokensIssued { .. }
                 | Self::TokenSpent { .. }

@@ -6,7 +6,7 @@ use crate::storage::db::guardians::{self, Link};
 use crate::storage::db::rows::SqlStatement;
 use crate::storage::db::vouchers::cancel_stmt;
 use crate::storage::db::{
-    Database, compat, customer_details, erase, holders, kill_switches, mandates, notes,
+    Database, aliases, compat, customer_details, erase, holders, kill_switches, mandates, notes,
     revocations, staff, tills,
 };
 use crate::storage::journal::StoreError;
@@ -34,6 +34,8 @@ impl Fact {
             Self::Pause { account, pause } => customer_details::pause_stmts(&account, pause)?,
             Self::Closed { account, at } => vec![notes::close_account_stmt(&account, at)],
             Self::Erased { account } => Vec::from_iter(erase::schedule_stmt(db, &account)?),
+            Self::AliasClaimed(ref claim) => aliases::claim_stmts(claim)?,
+            Self::AliasRevoked { alias } => aliases::revoke_stmts(&alias)?,
             Self::Switch { way, group, off_since } => {
                 vec![kill_switches::toggle_stmt(way, group, off_since)?]
             }

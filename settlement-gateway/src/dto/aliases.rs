@@ -1,0 +1,113 @@
+//! Payment aliases and payee look-ups.
+
+use borsh::{BorshDeserialize, BorshSerialize};
+use hundi_api::counter::Payee;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// Who can pay an alias, and how often.
+// Stored in the journal: only append variants.
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    PartialEq,
+    Eq,
+    Serialize,
+    Deserialize,
+    BorshSerialize,
+    BorshDeserialize,
+    ToSchema,
+)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum AliasScope {
+    /// Any customer.
+    General,
+    /// Only the customer in `payer`.
+    Person,
+    /// Only the verified shop in `payer`.
+    Shop,
+    /// One payment, by `payer` if that is set.
+    Once,
+}
+
+/// Whether an alias can be paid.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum AliasState {
+    Active,
+    Used,
+    Expired,
+    Revoked,
+}
+
+/// Creates an alias.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct NewAlias {
+    /// The account to credit. Defaults to the primary account.
+    pub(crate) account: Option<String>,
+    /// The handle to claim. Defaults to a random one.
+    pub(crate) handle: Option<String>,
+    /// Defaults to `person` with a `payer`, and to `general` without.
+    pub(crate) scope: Option<AliasScope>,
+    /// The only customer who may use the alias, in any form that identifies a payee.
+    pub(crate) payer: Option<String>,
+    /// The time from which the alias can no longer be paid.
+    pub(crate) expires_at: Option<u64>,
+}
+
+/// Replaces an alias's handle.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct RotateAlias {
+    /// The handle to claim. Defaults to a random one.
+    pub(crate) handle: Option<String>,
+}
+
+/// An alias, as its owner sees it.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct PaymentAlias {
+    /// Stays the same across rotations.
+    pub(crate) id: String,
+    /// The account that is credited.
+    pub(crate) account: String,
+    /// The handle, with its `@`. Null if a restore lost the spelling; it can still be paid.
+    pub(crate) handle: Option<String>,
+    /// A link that opens the wallet, also for use as a QR code.
+    pub(crate) link: Option<String>,
+    pub(crate) scope: AliasScope,
+    /// The name of the only customer who may use the alias.
+    pub(crate) payer_name: Option<String>,
+    pub(crate) state: AliasState,
+    /// The time from which the alias can no longer be paid.
+    pub(crate) expires_at: Option<u64>,
+    /// The time of creation.
+    pub(crate) created_at: u64,
+}
+
+/// The caller's aliases.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct PaymentAliases {
+    /// All that are not revoked, newest first.
+    pub(crate) aliases: Vec<PaymentAlias>,
+}
+
+/// Looks up a payee.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct FindPayee {
+    /// An alias, phone number, account number, device, payment code or contact name.
+    pub(crate) who: String,
+}
+
+/// A payee to confirm. For an alias, `account` is an opaque text to send as the payment's `to`.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct PayeePreview {
+    #[serde(flatten)]
+    pub(crate) payee: Payee,
+    /// The alias's scope, or null if the payee was not found by an alias.
+    pub(crate) alias_scope: Option<AliasScope>,
+    /// Whether the payee is already one of the caller's contacts.
+    pub(crate) is_contact: bool,
+}

@@ -1,0 +1,298 @@
+//! Payment aliases: handles that receive payments in place of a phone or account number. This file
+//! has the owner's endpoints.
+//!
+//! A handle belongs to one account for ever, so a payment can only reach the payee that was
+//! previewed. Rotation adds a newer handle to the alias, which retires the earlier ones.
+
+pub(crate) mod resolve;
+pub(crate) mod single_use;
+
+use super::pay::is_shop;
+use super::payees;
+use crate::base::alias_handle::Handle;
+use crate::base::payment_id::PaymentId;
+use crate::dto::aliases::{
+    AliasScope, AliasState, NewAlias, PaymentAlias, PaymentAliases, RotateAlias,
+};
+use crate::service::command::{act, change, read};
+use crate::service::current_customer::AccessLevel::Authenticated;
+use crate::service::current_customer::{Call, Command, Customer};
+use crate::service::error::Problem;
+use crate::service::idempotency::IdempotencyScope;
+use crate::service::input::{Body, OptionalBody};
+use crate::service::posting::holds;
+use crate::service::posting::transfer::key_used;
+use crate::service::safety::projection;
+use crate::service::safety::recovery_records::{self, Fact};
+use crate::service::{Service, parse, random};
+use crate::storage::db::aliases::{self, Alias, CHOSEN, CLAIMS, Claim, Id, SPELLINGS, Terms};
+use hundi_journal::account::CustomerId;
+use hundi_journal::input::Input;
+use hundi_node::api::described::describe_operation;
+
+pub(crate) fn commands() -> Vec<Command> {
+    vec![
+        read("/v1/aliases", "List your aliases", list),
+        change(Authenticated, "/v1/aliases", "Create an alias", create)
+            .idempotent(IdempotencyScope::Alias),
+        read("/v1/aliases/{id}", "Get an alias", show),
+        change(Authenticated, "/v1/aliases/{id}/rotate", "Replace an alias's handle", rotate)
+            .optional_body(describe_operation::<OptionalBody<RotateAlias>, Body<PaymentAlias>>)
+            .idempotent(IdempotencyScope::Alias),
+        act(Authenticated, "/v1/aliases/{id}/revoke", "Revoke an alias", revoke),
+    ]
+}
+
+/// Maximum number of unrevoked aliases per account.
+const ALIASES_MAX: usize = 100;
+/// Maximum number of handles that an account can ever choose, since none is released again.
+const CHOSEN_MAX: usize = 50;
+/// Maximum number of rotations per alias. Resolving an alias reads all its handles.
+const ROTATIONS_MAX: u32 = 500;
+const LIFETIME_SECONDS_MAX: u64 = 10 * 366 * 86_400;
+
+async fn list(Call { app, by: me, .. }: Call) -> Result<PaymentAliases, Problem> {
+    let accounts: Vec<Id> = me.accounts.iter().map(|(account, _)| account.0).collect();
+    let mut all = Vec::new();
+    for alias in app.with_db(move |db| aliases::list(db, &accounts)).await? {
+        all.push(render(&app, alias.current, resolve::state(&app, &alias).await?).await?);
+    }
+    Ok(PaymentAliases { aliases: all })
+}
+
+async fn show(Call { app, by: me, at: id, .. }: Call) -> Result<PaymentAlias, Problem> {
+    let alias = load_own(&app, &me, &id).await?;
+    render(&app, alias.current, resolve::state(&app, &alias).await?).await
+}
+
+async fn create(call: Call, body: NewAlias) -> Result<PaymentAlias, Problem> {
+    let (id, Call { app, by: me, .. }) = (call.reference_or(None)?, call);
+    let chosen = parse_chosen(body.handle.as_deref())?;
+    let account = me.account(body.account.as_deref())?.0.0;
+    let implied = if body.payer.is_some() { AliasScope::Person } else { AliasScope::General };
+    let (scope, expires_at) = (body.scope.unwrap_or(implied), body.expires_at);
+    let payer = find_payer(&app, &me, scope, body.payer.as_deref()).await;
+    // A retry compares the payer only if it can still be resolved.
+    let known_payer = payer.as_ref().ok().copied();
+    let claim = match find_original(&app, id, id).await? {
+        Some(original) => original,
+        None => {
+            let created_at = holds::start_time(&app).await?;
+            if expires_at
+                .is_some_and(|at| at <= created_at || at - created_at > LIFETIME_SECONDS_MAX)
+            {
+                let detail = "this end date is not possible: choose one within the next ten years";
+                return Err(Problem::input(detail).with_code("alias-date"));
+            }
+            let terms = Terms { id, account, scope, payer: payer?, expires_at, created_at };
+            app.cache.check_update_rate(&me.key)?;
+            make_room(&app, account).await?;
+            claim_handle(&app, &me, (id, 0), terms, chosen.as_ref()).await?
+        }
+    };
+    let payer = known_payer.unwrap_or(claim.terms.payer);
+    if claim.terms != (Terms { account, scope, payer, expires_at, ..claim.terms }) {
+        return Err(key_used("a different alias"));
+    }
+    respond(&app, claim, chosen).await
+}
+
+async fn rotate(call: Call, body: RotateAlias) -> Result<PaymentAlias, Problem> {
+    let (key, Call { app, by: me, at: id, .. }) = (call.reference_or(None)?, call);
+    let chosen = parse_chosen(body.handle.as_deref())?;
+    let alias = load_own(&app, &me, &id).await?;
+    let Claim { generation, terms, .. } = alias.current;
+    // Each alias has its own namespace of rotation keys.
+    let hash = blake3::derive_key("hundi 2026 alias rotation", &[terms.id, key].concat());
+    let request = std::array::from_fn(|at| hash[at]);
+    if let Some(original) = find_original(&app, terms.id, request).await? {
+        return respond(&app, original, chosen).await;
+    }
+    if generation >= ROTATIONS_MAX || resolve::state(&app, &alias).await? != AliasState::Active {
+        let detail = "this alias has ended, or was rotated too often: create a new one";
+        return Err(Problem::conflict(detail).with_code("alias-final"));
+    }
+    app.cache.check_update_rate(&me.key)?;
+    let claim = claim_handle(&app, &me, (request, generation + 1), terms, chosen.as_ref()).await?;
+    respond(&app, claim, chosen).await
+}
+
+async fn revoke(Call { app, by: me, at: id, .. }: Call) -> Result<PaymentAlias, Problem> {
+    let Alias { current, is_revoked } = load_own(&app, &me, &id).await?;
+    if !is_revoked {
+        recovery_records::record(&app, Fact::AliasRevoked { alias: current.terms.id }).await?;
+    }
+    render(&app, current, AliasState::Revoked).await
+}
+
+async fn load_own(app: &Service, me: &Customer, id: &str) -> Result<Alias, Problem> {
+    let missing = || {
+        Problem::not_found("you have no such alias: use an `id` from your list")
+            .with_code("no-alias")
+    };
+    let PaymentId(id) = parse(id, "alias").map_err(|_| missing())?;
+    let found = app.with_db(move |db| aliases::find(db, &id)).await?;
+    found.filter(|it| me.owns(&CustomerId(it.current.terms.account))).ok_or_else(missing)
+}
+
+fn parse_chosen(text: Option<&str>) -> Result<Option<Handle>, Problem> {
+    let invalid = || {
+        let detail = "this handle is not valid: use 3 to 30 letters from a to z, dots, hyphens or \
+            underscores, with at most 4 digits, and begin with a letter";
+        Problem::input(detail).with_code("alias-handle")
+    };
+    text.filter(|it| !it.trim().is_empty())
+        .map(|it| Handle::parse(it).ok_or_else(invalid))
+        .transpose()
+}
+
+/// Resolves the customer to whom a new alias is restricted.
+async fn find_payer(
+    app: &Service,
+    me: &Customer,
+    scope: AliasScope,
+    text: Option<&str>,
+) -> Result<Option<Id>, Problem> {
+    let text = match (scope, text) {
+        (AliasScope::General | AliasScope::Once, None) => return Ok(None),
+        (AliasScope::General, Some(_)) | (_, None) => {
+            let detail =
+                "send a `payer` with the scopes `person` and `shop`, and none with `general`";
+            return Err(Problem::input(detail).with_code("alias-scope"));
+        }
+        (_, Some(text)) => text,
+    };
+    app.cache.check_lookup_rate(&me.key)?;
+    let (payer, _) = payees::resolve_payee(app, me, text, &[]).await?.account;
+    if me.owns(&payer) {
+        let detail = "this is your own account: name the customer who will pay you";
+        return Err(Problem::input(detail).with_code("same-account"));
+    }
+    if scope == AliasScope::Shop && !is_shop(app, payer).await? {
+        let detail = "the bank has not verified this customer as a shop: use the scope `person`";
+        return Err(Problem::conflict(detail).with_code("alias-not-shop"));
+    }
+    Ok(Some(payer.0))
+}
+
+/// Enforces [`ALIASES_MAX`], first by revoking used aliases. Expired ones stay: a wrong clock must
+/// not end an alias permanently.
+async fn make_room(app: &Service, account: Id) -> Result<(), Problem> {
+    let all = app.with_db(move |db| aliases::list(db, &[account])).await?;
+    if all.len() < ALIASES_MAX {
+        return Ok(());
+    }
+    let mut used = Vec::new();
+    for alias in all {
+        if single_use::is_used(app, &alias.current.terms).await? {
+            used.push(Fact::AliasRevoked { alias: alias.current.terms.id });
+        }
+    }
+    if used.is_empty() {
+        let detail = format!("an account can have at most {ALIASES_MAX} aliases: revoke one first");
+        return Err(Problem::conflict(detail).with_code("many-aliases"));
+    }
+    recovery_records::record_all(app, used).await
+}
+
+/// Finds the claim that an earlier attempt of this request made.
+async fn find_original(app: &Service, alias: Id, request: Id) -> Result<Option<Claim>, Problem> {
+    let claims = app.with_db(move |db| CLAIMS.about(db, &alias)).await?;
+    Ok(claims.into_iter().find(|it| it.request == request))
+}
+
+/// Binds the chosen handle, or else a random one, to an alias.
+async fn claim_handle(
+    app: &Service,
+    me: &Customer,
+    (request, generation): (Id, u32),
+    terms: Terms,
+    chosen: Option<&Handle>,
+) -> Result<Claim, Problem> {
+    recovery_records::require_format_3(app).await?;
+    let owner = Some(terms.account);
+    let text = match chosen {
+        Some(handle) => {
+            check_choice(app, me, terms.account, handle).await.map(|()| handle.text())?
+        }
+        None => Handle::generate(random()?).text(),
+    };
+    // The first stored spelling wins, so concurrent retries claim the same handle.
+    let text = app.with_db(move |db| SPELLINGS.add(db, &request, owner, text)).await?;
+    let digest = Handle::parse(&text).ok_or_else(taken)?.digest(&app.network);
+    // The journal accepts one record per ID. With the digest as the ID, it decides between
+    // concurrent claims, also across gateways.
+    let fact = Fact::AliasClaimed(Claim { digest, request, generation, terms });
+    app.bank.handle(vec![Input::Note(fact.encode(digest, app.clock.micros()))]).await?;
+    projection::catch_up(app).await?;
+    let is_chosen = chosen.is_some();
+    let won = app.with_db(move |db| {
+        let won = CLAIMS.get(db, &digest)?.filter(|it| it.request == request);
+        if won.is_none() {
+            SPELLINGS.forget(db, &request)?;
+        } else if is_chosen {
+            CHOSEN.add(db, &request, owner, true)?;
+        }
+        Ok(won)
+    });
+    won.await?.ok_or_else(taken)
+}
+
+async fn check_choice(
+    app: &Service,
+    me: &Customer,
+    account: Id,
+    handle: &Handle,
+) -> Result<(), Problem> {
+    // The outcome reveals whether the handle exists.
+    app.cache.check_lookup_rate(&me.key)?;
+    if handle.is_reserved(&app.state.bank_name) {
+        return Err(taken());
+    }
+    if app.with_db(move |db| CHOSEN.ids(db, &account)).await?.len() >= CHOSEN_MAX {
+        let detail = format!("you have already chosen {CHOSEN_MAX} handles: use a generated one");
+        return Err(Problem::conflict(detail).with_code("many-handles"));
+    }
+    Ok(())
+}
+
+fn taken() -> Problem {
+    Problem::conflict("this handle is taken, or was used before: choose another")
+        .with_code("alias-taken")
+}
+
+/// Builds the response to the request that made `claim`, and to each of its retries.
+async fn respond(
+    app: &Service,
+    claim: Claim,
+    chosen: Option<Handle>,
+) -> Result<PaymentAlias, Problem> {
+    if chosen.is_some_and(|it| it.digest(&app.network) != claim.digest) {
+        return Err(key_used("a different handle"));
+    }
+    render(app, claim, AliasState::Active).await
+}
+
+async fn render(app: &Service, claim: Claim, state: AliasState) -> Result<PaymentAlias, Problem> {
+    let Terms { id, account, scope, payer, expires_at, created_at } = claim.terms;
+    let stored = app.with_db(move |db| {
+        let payer = payer.map(|it| db.account(&CustomerId(it))).transpose()?.flatten();
+        Ok((SPELLINGS.get(db, &claim.request)?, payer.map(|row| row.name)))
+    });
+    let (handle, payer_name) = stored.await?;
+    let origin = app.public_url.as_deref().unwrap_or_default().trim_end_matches('/');
+    Ok(PaymentAlias {
+        id: PaymentId(id).to_string(),
+        account: CustomerId(account).to_string(),
+        link: handle
+            .as_deref()
+            .and_then(Handle::parse)
+            .map(|it| format!("{origin}/#{}", it.fragment())),
+        handle,
+        scope,
+        payer_name,
+        state,
+        expires_at,
+        created_at,
+    })
+}

@@ -1,0 +1,95 @@
+//! Alias resolution for payers. Nothing is cached, so a rotation or revocation applies at once on
+//! every gateway.
+
+use super::single_use;
+use crate::base::alias_handle::{Form, Handle, host};
+use crate::dto::aliases::AliasState;
+use crate::service::Service;
+use crate::service::current_customer::Customer;
+use crate::service::error::Problem;
+use crate::service::payments::contacts::ContactPayee;
+use crate::service::posting::holds;
+use crate::storage::db::aliases::{self, Alias, Id, Terms};
+use hundi_journal::account::CustomerId;
+
+/// An alias that the payer is allowed to see. It may have ended.
+pub(crate) struct FoundAlias {
+    alias: Alias,
+    /// Whether it was found by a handle that has since been replaced.
+    is_rotated: bool,
+    /// A payee text that resolves to this alias only, and does not reveal its account.
+    pub(crate) address: String,
+}
+
+impl FoundAlias {
+    pub(crate) fn terms(&self) -> &Terms {
+        &self.alias.current.terms
+    }
+
+    /// Fails unless the alias can be paid now.
+    pub(crate) async fn check(&self, app: &Service) -> Result<(), Problem> {
+        match state(app, &self.alias).await? {
+            _ if self.is_rotated => Err(ended()),
+            AliasState::Active => Ok(()),
+            AliasState::Revoked => Err(ended()),
+            AliasState::Used => Err(single_use::used()),
+            AliasState::Expired => {
+                let detail = "this alias has expired: ask its owner for a new one";
+                Err(Problem::conflict(detail).with_code("alias-expired"))
+            }
+        }
+    }
+}
+
+pub(crate) fn ended() -> Problem {
+    Problem::conflict("this alias is no longer in use: ask its owner for a new one")
+        .with_code("alias-ended")
+}
+
+pub(super) async fn state(app: &Service, alias: &Alias) -> Result<AliasState, Problem> {
+    let terms = &alias.current.terms;
+    Ok(match terms.expires_at {
+        _ if alias.is_revoked => AliasState::Revoked,
+        _ if single_use::is_used(app, terms).await? => AliasState::Used,
+        // Bank time never runs backwards, so setting the clock back revives nothing.
+        Some(at) if at <= holds::start_time(app).await? => AliasState::Expired,
+        _ => AliasState::Active,
+    })
+}
+
+/// An alias for one payer does not exist for other customers. Its owner can preview it.
+fn is_visible(alias: &Alias, me: &Customer) -> bool {
+    let Terms { account, payer, .. } = alias.current.terms;
+    me.owns(&CustomerId(account))
+        || payer.is_none_or(|it| me.all_accounts().contains(&CustomerId(it)))
+}
+
+pub(crate) async fn by_handle(
+    app: &Service,
+    me: &Customer,
+    (handle, form): &(Handle, Form),
+) -> Result<Option<FoundAlias>, Problem> {
+    // The same handle may belong to somebody else at another bank.
+    if matches!(form, Form::Link(at @ Some(_)) if *at != app.public_url.as_deref().and_then(host)) {
+        let detail = "this alias is from another bank: ask its owner for a payment code";
+        return Err(Problem::conflict(detail).with_code("alias-other-bank"));
+    }
+    let digest = handle.digest(&app.network);
+    let found = app.with_db(move |db| aliases::find_by_handle(db, &digest)).await?;
+    Ok(found.filter(|it| is_visible(it, me)).map(|alias| FoundAlias {
+        alias,
+        is_rotated: alias.current.digest != digest,
+        address: handle.fragment(),
+    }))
+}
+
+/// Finds the alias of a saved contact, without revealing its current handle.
+pub(crate) async fn by_contact(
+    app: &Service,
+    me: &Customer,
+    id: Id,
+) -> Result<FoundAlias, Problem> {
+    let found = app.with_db(move |db| aliases::find(db, &id)).await?;
+    let alias = found.filter(|it| is_visible(it, me)).ok_or_else(ended)?;
+    Ok(FoundAlias { alias, is_rotated: false, address: ContactPayee::Alias(id).to_string() })
+}

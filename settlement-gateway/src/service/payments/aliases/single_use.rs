@@ -1,0 +1,65 @@
+//! Single-use aliases. The payment's reference is derived from the alias, and the journal posts each
+//! reference once. Paying the alias and using it up are therefore one atomic step.
+
+use crate::dto::aliases::AliasScope;
+use crate::service::Service;
+use crate::service::current_customer::Customer;
+use crate::service::error::Problem;
+use crate::service::payments::execute::transfer;
+use crate::service::posting::lookup;
+use crate::service::posting::transfer::{Transfer, key_used};
+use crate::storage::db::aliases::{Id, PAYMENT_KEYS, Terms};
+use hundi_api::counter::Payment;
+
+/// Returns the reference of the alias's only payment, or `None` if the alias is reusable.
+pub(crate) fn reference(terms: &Terms) -> Option<Id> {
+    let hash = blake3::derive_key("hundi 2026 payment by alias", &terms.id);
+    (terms.scope == AliasScope::Once).then(|| std::array::from_fn(|at| hash[at]))
+}
+
+pub(super) async fn is_used(app: &Service, terms: &Terms) -> Result<bool, Problem> {
+    let Some(reference) = reference(terms) else { return Ok(false) };
+    Ok(lookup::find_posted(app, reference).await?.is_some())
+}
+
+pub(super) fn used() -> Problem {
+    Problem::conflict("this alias was for one payment, which has been made: ask for a new one")
+        .with_code("alias-used")
+}
+
+/// Fails for a single-use alias. Call it where using the alias would not use it up.
+pub(crate) fn require_reusable(terms: &Terms) -> Result<(), Problem> {
+    if terms.scope != AliasScope::Once {
+        return Ok(());
+    }
+    let detail = "this alias is for one direct payment: pay it, or ask for a reusable alias";
+    Err(Problem::conflict(detail).with_code("alias-once"))
+}
+
+/// Makes the alias's payment. Binds the idempotency key to it first, so that [`is_retry`] can tell a
+/// retry from a second payment of the same amount.
+pub(crate) async fn pay(
+    app: &Service,
+    me: &Customer,
+    key: Id,
+    paid: &Transfer,
+) -> Result<Payment, Problem> {
+    let reference = paid.id.0;
+    let bound = app.with_db(move |db| PAYMENT_KEYS.add(db, &key, Some(reference), reference));
+    if bound.await? != reference {
+        return Err(key_used("a payment to another alias"));
+    }
+    match transfer(app, me, paid).await {
+        Err(refused) if !refused.is_server_error() => {
+            app.with_db(move |db| PAYMENT_KEYS.forget(db, &key)).await?;
+            Err(if refused.has_code("key-used") { used() } else { refused })
+        }
+        done => done,
+    }
+}
+
+/// Whether this key may have paid `reference`. If a restore has lost the binding, any key may have.
+pub(crate) async fn is_retry(app: &Service, key: Id, reference: Id) -> Result<bool, Problem> {
+    let keys = app.with_db(move |db| PAYMENT_KEYS.ids(db, &reference)).await?;
+    Ok(keys.is_empty() || keys.contains(&key.to_vec()))
+}
