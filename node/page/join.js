@@ -99,6 +99,7 @@ export function Again({ invitation, payments, balance, go }) {
   const waits = payments.filter((it) => it.direction === "in" && it.state === "received").reduce((sum, it) => sum + it.amount_minor, 0);
   const begin = () => {
     forgetListed();
+    localStorage.removeItem("aliases");
     forgetVouchers();
     beginAgain(invitation);
   };

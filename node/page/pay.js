@@ -20,6 +20,9 @@ import { isBox, learn } from "/page/village.js";
 import { where } from "/page/where.js";
 import { clock, date, money, readSum, say, sign } from "/page/words.js";
 
+/** Whether a text holds an alias, or is a phone or account number. A long code beside a mention takes precedence. */
+const isAliasOrNumber = (text) => /(^|\W)[@＠]|pay=%40|^(tel:)?([^\p{L}\p{Nd}]*\p{Nd}){10}\P{L}*$/u.test(text) && !/[\w-]{40}|hundi\*|join=/i.test(text);
+
 /** Finds a payee's request. What was `scanned` has come as a link, or from a table. */
 export function Pay({ own, balance, go, scanned }) {
   const read = async (text, all, isSeen) => {
@@ -28,7 +31,8 @@ export function Pay({ own, balance, go, scanned }) {
     if (text.startsWith("WIFI:")) throw new Error(say("box-wifi-code"));
     if (isVoucher(text)) return takeScanned(text, { own, balance, go });
     const invitation = text.match(/#join=([a-z2-7]{26})\b/i)?.[1];
-    if (own && isShort(text)) go("ShortCode", { typed: text.trim() });
+    if (own && isAliasOrNumber(text)) go("PayTo", { who: text });
+    else if (own && isShort(text)) go("ShortCode", { typed: text.trim() });
     else if (own?.frozen && invitation && !platform.isLoopback) go("Again", { invitation });
     else if (isLogin(text)) go("Laptop", { code: text.trim() });
     else if (isPayment(text) || isReceipt(text)) go("Collect", { scanned: all, isPayer: true });
@@ -37,13 +41,14 @@ export function Pay({ own, balance, go, scanned }) {
     else go("Confirm", { uri: text, asked: await ask("/v1/requests/read", { uri: text }) });
     return true;
   };
+  const typed = own && html`<button class="text" onClick=${() => go("PayTo")}>${say("pay-typed")}</button>`;
   const kept = people().length > 0 && html`<button class="text" onClick=${() => go("People")}>${say("people")}</button>`;
   return html`<section class="screen"><${Bar} title=${say("pay")} />
-    <${Scanner} read=${read} begin=${say("scan")} scanned=${scanned} links=${kept} start><${Back} go=${go} /></${Scanner}></section>`;
+    <${Scanner} read=${read} begin=${say("scan")} scanned=${scanned} links=${[typed, kept]} start><${Back} go=${go} /></${Scanner}></section>`;
 }
 
 /** The one button that lets money out. Above its owner's sum the phone's lock is asked first. */
-function Sign({ minor, text, pay, failed }) {
+export function Sign({ minor, text, pay, failed }) {
   const [isBusy, setBusy] = useState(false);
   const sign = async () => {
     setBusy(true);
@@ -53,7 +58,7 @@ function Sign({ minor, text, pay, failed }) {
   return html`<button class="do sign" disabled=${isBusy} onClick=${sign}>${isLocked(minor) && html`<${Icon} name="lock" />`}${text}</button>`;
 }
 
-const Have = ({ account, balance }) => account && html`<span class="soft small">${say("have", { sum: money(spendable(account, balance), balance.currency) })}</span>`;
+export const Have = ({ account, balance }) => account && html`<span class="soft small">${say("have", { sum: money(spendable(account, balance), balance.currency) })}</span>`;
 const Place = () => html`<p class="place">${say("place")}</p>`;
 
 /** Drops the clock correction. A browser cannot always tell that its clock was set, and offline it cannot ask the bank. */
@@ -76,7 +81,7 @@ export function Asked({ request, account, balance, go }) {
 }
 
 /** Whoever has not answered may only have missed the code: nobody pays twice for that. */
-const Missed = ({ text, why, button, open, another, go }) => html`<section class="screen"><${Bar} title=${say("pay-it")} />
+export const Missed = ({ text, why, button, open, another, go }) => html`<section class="screen"><${Bar} title=${say("pay-it")} />
   <div class="middle"><p class="name">${text}</p><p class="soft">${why}</p>${another && html`<button class="or" onClick=${another}>${say("another")}</button>`}</div>
   <${Dock}><${Back} go=${go} text=${say("not-now")} /><button class="do" onClick=${open}>${button}</button></${Dock}></section>`;
 

@@ -6,7 +6,7 @@ import { lazyScreen } from "/page/lazy.js";
 const FEATURES = {
   "/page/groups": ["Groups"],
 
-  aliases: ["Aliases"],
+  aliases: ["Alias", "Aliases", "ConfirmPayee", "NewAlias", "PayTo", "RotateAlias"],
 
   family: ["Family"],
 

@@ -26,7 +26,7 @@ export function Suggested({ text, choose }) {
   const isOne = ({ name }) => all.filter((it) => it.name.toLowerCase().normalize() === name.toLowerCase().normalize()).length === 1;
   // Two of one name are told apart, and chosen, by their numbers.
   return found.length > 0 && html`<ul class="chips" aria-label=${say("contacts")}>${found.map((it) => html`<li key=${it.account + it.name}>
-    <button type="button" onClick=${() => choose(isOne(it) ? it.name : it.account)}>${isOne(it) ? it.name : `${it.name} · ${it.account.slice(0, 4)}`}</button></li>`)}</ul>`;
+    <button type="button" onClick=${() => choose(isOne(it) ? it.name : it.account)}>${isOne(it) ? it.name : `${it.name} · ${it.account.slice(-32, -28)}`}</button></li>`)}</ul>`;
 }
 
 /** Offers to keep whoever was just paid, unless there is a name already. */

@@ -13,7 +13,7 @@ import { ReceiptCode } from "/counter/receipt.js";
 import { day, money, say, told } from "/counter/words.js";
 
 /** Whether somebody has pasted what another phone shows. */
-const isCode = (text) => /(hundi:|pay=)/i.test(text);
+const isCode = (text) => /(hundi:|pay=(?!@|%40))/i.test(text);
 
 /** Taps that are closer are one, milliseconds. */
 const SAME_TAP_MS = 700;
@@ -48,7 +48,7 @@ function Form({ kind, deed, accounts, own }) {
     setBusy(true);
     setWrong({});
     try {
-      const payee = await ask(`/v1/payees/${encodeURIComponent(who)}`);
+      const payee = await ask("/v1/payees", { who });
       const minor = payee.amount_minor ?? typed.minor;
       if (!minor) {
         setWrong({ sum: typed.wrong });
@@ -87,7 +87,8 @@ export function Send({ kind, who }) {
   const deal = payee && { how: say(`${kind}-to`), name: payee.name, isShop: payee.is_shop, minor, currency, memo };
   if (done?.review?.state === "held") return html`<${Done} deed=${deed} mark="◔" title=${say("review-title")} text=${say("review-held", { day: day(done.review.until) })} ...${deal} how=${say("pay-done-to")} />`;
   if (done) return html`<${Done} deed=${deed} title=${say(`${kind}-done`)} text=${say(`${kind}-done-why`)} ...${deal} how=${say(`${kind}-done-to`)}>
-    ${kind === "pay" && html`<${ReceiptCode} id=${done.id} /><${Offered} account=${payee.account} name=${payee.name} />`}</${Done}>`;
+    ${kind === "pay" && html`<${ReceiptCode} id=${done.id} />`}
+    ${kind === "pay" && !payee.is_contact && payee.alias_scope !== "once" && html`<${Offered} account=${payee.account} name=${payee.name} />`}</${Done}>`;
   if (isUnclear) return html`<${Unclear} deed=${deed} text=${say(`${kind}-unclear`)} look=${kind === "ask" ? "#/" : undefined} ...${deal} />`;
   const ownOf = (accounts) => accounts.find((it) => it.account === form.own) ?? accounts[0];
   if (!payee) {
@@ -107,7 +108,7 @@ export function Send({ kind, who }) {
     setFinding(false);
     send(...deeds[kind](own, place));
   };
-  return html`<${Screen} key="check" title=${say(`${kind}-check`)}><${Deal} ...${deal} />${!canWait && html`<p class="soft middle">${say("check-name")} ${asksPlace && say("place-why")}</p>`}<${Problem} text=${problem} />
+  return html`<${Screen} key="check" title=${say(`${kind}-check`)}><${Deal} ...${deal} />${!canWait && html`<p class="soft middle">${say("check-name")} ${asksPlace && say("place-why")} ${!/\p{L}/u.test(form.who) && say("pay-suggest-alias")}</p>`}<${Problem} text=${problem} />
     ${given(found, ({ accounts }) => html`${accounts.length > 1 && html`<p class="soft middle">${say(`${kind}-own`, { account: nameOf(ownOf(accounts).account, accounts) })}</p>`}<div class="actions">
       <${Do} isBusy=${isBusy || isFinding} onClick=${() => act(ownOf(accounts).account)}>${canWait ? say("let-wait") : say(`${kind}-do`, { sum: money(minor, currency), name: payee.name })}</${Do}>
       <button class="quiet" disabled=${isBusy || isFinding} onClick=${goBack}>${say("change")}</button></div>`)}</${Screen}>`;

@@ -155,7 +155,7 @@ async fn an_alias_is_limited_to_its_payer_and_its_date() {
         assert_eq!(preview(&meera, "@rent"), preview(&meera, "@nobody"));
         assert_eq!(pay(&meera, "a", "@rent", 1)["code"], "no-payee");
         assert_eq!(pay(&asha, "a", "@rent", 1)["to_name"], "Ravi");
-        let shares = json!([{ "who": shop, "amount_minor": 1 }]);
+        let shares = json!([{ "from": shop, "amount_minor": 1 }]);
         let bill = json!({ "reference": "ab".repeat(16), "to": "@rent", "shares": shares });
         assert_eq!(asha.post("/v1/holds", &bill).1["code"], "alias-scope");
 

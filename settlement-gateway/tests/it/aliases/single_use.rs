@@ -5,7 +5,7 @@ use crate::client::Api;
 use crate::counter::PASSWORD;
 use crate::events::text;
 use crate::gateway::{Running, audited, balance, init, place};
-use hundi_gateway::storage::journal::location::JournalLocation;
+use hundi_gateway::storage::journal::JournalLocation;
 use hundi_node::home::Home;
 use serde_json::{Value, json};
 use std::process::Command;

@@ -1,0 +1,125 @@
+// Paying an alias, a mobile number, an account number or a saved contact: the look-up, and the confirmation of the verified name.
+
+import { html, useEffect, useLayoutEffect, useState } from "/page/vendor/preact.js";
+import { Problem } from "/page/codes.js";
+import { findPayee, useRequest } from "/page/features/aliases/api.js";
+import { Field, FormScreen } from "/page/features/aliases/fields.js";
+import { newKey } from "/page/once.js";
+import { atCounter, unanswered } from "/page/online.js";
+import { Back, Bar, Dock, Gap, Seal } from "/page/parts.js";
+import { Have, Missed, Sign } from "/page/pay.js";
+import { bankNow } from "/page/payment.js";
+import { spendable } from "/page/purse.js";
+import { Slip } from "/page/slip.js";
+import { where } from "/page/where.js";
+import { money, readSum, say, sign } from "/page/words.js";
+
+/** @import { Payee, ScreenProps } from "./api.js" */
+/** @typedef {{ account: string, name: string }} Contact */
+
+const ALIAS_LINK = /pay=(@|%40)/i;
+/** A phone's payment code. It has its own screen, which also works offline. */
+const PAYMENT_CODE = /(pay=|hundi:)[\w:-]{40}/i;
+
+/** @param {string} text */
+const fold = (text) => text.trim().toLowerCase().normalize();
+
+/** @param {ScreenProps & { who?: string }} props `who` was scanned, pasted or partly typed on the previous screen. */
+export function PayTo({ who: initial = "", own, go }) {
+  const [who, setWho] = useState(initial);
+  const [contacts, setContacts] = useState([]);
+  const { isBusy, problem, run } = useRequest();
+  const find = (/** @type {string} */ text) => {
+    if (PAYMENT_CODE.test(text)) go("Pay", { scanned: text });
+    else run(findPayee(text), (payee) => go("ConfirmPayee", { payee, who: text }));
+  };
+  const isLink = ALIAS_LINK.test(initial);
+  useLayoutEffect(() => { if (!isLink) document.querySelector("input")?.focus(); }, []);
+  useEffect(() => { if (isLink) find(initial); }, []);
+  useEffect(() => { if (!isLink) atCounter("/v1/contacts").then((all) => setContacts(all.contacts), () => {}); }, [own?.online]);
+  const remove = (/** @type {Contact} */ { account, name }) => {
+    if (confirm(`${say("alias-forget", { name })}?`)) run(atCounter("/v1/contacts/remove", { account }), (all) => setContacts(all.contacts));
+  };
+  const row = (/** @type {Contact} */ contact) => html`<li>
+    <button type="button" disabled=${isBusy} onClick=${() => find(contact.account)}>
+      <${Seal} name=${contact.name} /><span class="who">${contact.name}</span></button>
+    <button type="button" aria-label=${say("alias-forget", contact)} onClick=${() => remove(contact)}>✕</button></li>`;
+  const matching = contacts.filter((/** @type {Contact} */ it) => fold(it.name).includes(fold(who)));
+  return html`<${FormScreen} submit=${() => find(who)}><${Bar} title=${say("pay")} />
+    <div class="body grows"><${Field} name="who" label=${say("alias-who")} placeholder="@asha.tea" value=${who} set=${setWho} />
+      ${problem ? html`<${Problem} text=${problem} />` : html`<p class="soft small">${say("alias-find-why")}</p>`}
+      ${matching.length > 0 && html`<div><h2>${say("people")}</h2><ul class="people">${matching.map(row)}</ul></div>`}</div>
+    <${Dock}><button type="button" class="or" onClick=${() => go("Pay")}>${say("back")}</button>
+      <button class="do" disabled=${isBusy}>${say("alias-find")}</button></${Dock}></${FormScreen}>`;
+}
+
+/**
+ * Returns the typed amount, or the reason why it cannot be paid.
+ * @param {string} text
+ * @param {Payee} payee
+ * @param {ScreenProps} wallet
+ * @returns {{ minor?: number, obstacle?: string }}
+ */
+function checkAmount(text, { account: to, currency }, { account, balance }) {
+  if (!account) return { obstacle: text && say("alias-offline") };
+  if (to === account.account) return { obstacle: say("alias-error-same-account") };
+  if (currency !== balance.currency) return { obstacle: say("alias-currency", { currency }) };
+  if (!text.trim()) return {};
+  try {
+    const [minor, available] = [readSum(text, currency), spendable(account, balance)];
+    if (minor > available) return { obstacle: say("above-account", { sum: money(available, currency) }) };
+    return minor > 0 ? { minor } : { obstacle: say("type-sum") };
+  } catch (error) {
+    return { obstacle: /** @type {Error} */ (error).message };
+  }
+}
+
+/**
+ * Saves a contact under its verified name, which is numbered if another contact has it.
+ * @param {Payee} payee
+ */
+async function saveContact({ account, name }) {
+  const taken = (await atCounter("/v1/contacts")).contacts.map((/** @type {Contact} */ it) => fold(it.name));
+  let free = name;
+  for (let number = 2; taken.includes(fold(free)); number++) free = `${name} (${number})`;
+  await atCounter("/v1/contacts", { who: account, name: free });
+}
+
+/** @param {ScreenProps & { payee: Payee, who: string }} props */
+export function ConfirmPayee({ payee, who, ...wallet }) {
+  const { own, account, balance, go } = wallet;
+  const { name, currency } = payee;
+  const [amount, setAmount] = useState("");
+  const [memo, setMemo] = useState("");
+  const [problem, setProblem] = useState("");
+  const [isSaved, setSaved] = useState(false);
+  const saving = useRequest();
+  const [key] = useState(newKey);
+  // Compare names, because one payee can be reached by several aliases and numbers.
+  const [pending, setPending] = useState(() => unanswered().find((/** @type {{ name: string }} */ it) => it.name === name));
+  if (pending) {
+    return html`<${Missed} text=${say("missed", { sum: money(pending.amount_minor, pending.currency), name })} why=${say("no-answer-why")}
+      button=${say("ask-again")} go=${go} open=${() => go("Online", { payment: pending })} another=${() => setPending(undefined)} />`;
+  }
+  const { minor, obstacle } = checkAmount(amount, payee, wallet);
+  const pay = async () => {
+    const details = { amount_minor: minor, memo: memo.trim() };
+    // Pay the result of the look-up: a typed number or name could belong to somebody else by now.
+    const order = { ...details, from: account.account, to: payee.account, place: payee.asks_place ? await where() : undefined };
+    const row = { name, currency, time: Math.floor(bankNow(own)), returned_minor: 0, direction: "out", kind: "payment", state: "signed" };
+    go("Online", { payment: { ...details, ...row, key, order } });
+  };
+  const isNumber = !payee.alias_scope && !/\p{L}/u.test(who);
+  const canSave = !payee.is_contact && payee.alias_scope !== "once";
+  return html`<section class="screen"><${Bar} title=${say("pay-it")}><${Have} account=${account} balance=${balance} /></${Bar}>
+    <${Slip} name=${name} checked=${say(payee.is_shop ? "alias-shop" : "name-checked")} about=${isNumber ? who : payee.account.match(/@.*/)?.[0]}>
+      <${Field} class="large" inputmode="decimal" label=${say("how-much", { currency: sign(currency) })} value=${amount} set=${setAmount} />
+      <${Problem} text=${obstacle || problem || saving.problem} />
+      <${Field} label=${say("what-for")} maxlength="140" value=${memo} set=${setMemo} />
+      <p class="soft small">${isNumber && say("alias-suggest")} ${payee.asks_place && say("place-why")}</p></${Slip}>
+    <div class="links">${canSave && html`<button class="text" disabled=${saving.isBusy || isSaved}
+      onClick=${() => saving.run(saveContact(payee), () => setSaved(true))}>${say(isSaved ? "alias-saved" : "keep")}</button>`}</div>
+    <${Dock}><${Back} go=${go} text=${say("not-now")} />
+      ${minor ? html`<${Sign} minor=${minor} text=${say("pay-sum", { sum: money(minor, currency) })} pay=${pay} failed=${setProblem} />`
+        : html`<${Gap} />`}</${Dock}></section>`;
+}

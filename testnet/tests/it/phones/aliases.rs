@@ -1,0 +1,38 @@
+//! Payment aliases in the wallet.
+
+use hundi_testnet::harness::browser::Driver;
+use hundi_testnet::harness::counter::Counter;
+
+#[test]
+#[ignore = "browser: needs chromium, page"]
+fn an_alias_rotated_after_the_scan_is_paid_only_as_a_saved_contact() {
+    let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let [ravi, asha] = ["Ravi", "Asha"].map(|name| bank.welcome(&driver, name, false).unwrap());
+    let code = bank.dir().join("code.png");
+    for button in ["Aliases", "New alias", "Make the alias"] {
+        ravi.press(button).unwrap();
+    }
+    ravi.sees("never your phone number").unwrap();
+    ravi.picture(Some(".code"), &code).unwrap();
+    super::pay(&asha, &code, "Keep them for next time");
+    asha.sees("Saved under").unwrap();
+
+    ravi.press("Change it").unwrap();
+    ravi.sees("stop working for good").unwrap();
+    ravi.press("Change it").unwrap();
+    ravi.sees("never your phone number").unwrap();
+    let pay = |outcome| {
+        asha.sees("This name was checked").unwrap();
+        asha.write("input.large", "12").unwrap();
+        asha.press("Pay ₹12").unwrap();
+        asha.sees(outcome).unwrap();
+    };
+    pay("no longer in use");
+
+    for button in ["Done", "Pay somebody", "Alias or number"] {
+        asha.press(button).unwrap();
+    }
+    asha.sees("Ravi").unwrap();
+    asha.run("document.querySelector('.people button').click()").unwrap();
+    pay("●●●");
+}
