@@ -264,7 +264,8 @@ pub struct StatementLine {
     /// The posting time, in Unix seconds.
     pub at: u64,
     /// The kind of line: `operation`, `grant` (funds reserved for offline use), `release` (reserved
-    /// funds freed), `payment`, `refund`, `return`, `review` (result of a double-spend case),
+    /// funds freed), `recall` (reserved funds that the device moved back to the account),
+    /// `payment`, `refund`, `return`, `review` (result of a double-spend case),
     /// `suspense` (money received before the device was enrolled) or `clearing`. Outgoing offline
     /// payments do not appear, because they are paid from reserved funds. `GET
     /// /v1/accounts/ID/payments` lists them.

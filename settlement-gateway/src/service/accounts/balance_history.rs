@@ -19,9 +19,11 @@ use crate::storage::db::{Database, notes};
 use crate::storage::journal::JournalStore;
 use hundi_journal::books::Books;
 use hundi_journal::hold::EscrowId;
+use hundi_journal::past::EventHistory;
 use hundi_journal::rebuild::accounts::Accounts;
 use hundi_journal::statement::{Line, Statement};
 use hundi_journal::transaction::Key;
+use hundi_ledger::id::Hash;
 use serde::Deserialize;
 use utoipa::IntoParams;
 
@@ -72,11 +74,12 @@ pub(crate) async fn books_at(app: &Service, at: u64) -> Result<BooksResponse, Pr
 async fn with_statement<T: Send + 'static>(
     app: &Service,
     customer: hundi_journal::account::CustomerId,
-    read: impl FnOnce(Statement) -> T + Send + 'static,
+    read: impl FnOnce(Statement, EventHistory) -> T + Send + 'static,
 ) -> Result<T, Problem> {
-    let statement = app.bank.ask(move |bank| bank.statement(customer)).await?;
+    let (statement, past) =
+        app.bank.ask(move |bank| (bank.statement(customer), bank.past().clone())).await?;
     let read = move |journal: &dyn JournalStore| {
-        let answer = read(statement);
+        let answer = read(statement, past);
         journal.sound().map(|()| answer)
     };
     app.with_journal(read).await
@@ -91,7 +94,7 @@ pub(crate) async fn balance_at(
     RecoveryHistory::load(app).await?.check_no_gap(at, &app.state.config.zone)?;
     let (customer, row) = find(app, account).await?;
     let currency = row.currency;
-    let read = move |statement: Statement| statement.balance_at(currency, at);
+    let read = move |statement: Statement, _| statement.balance_at(currency, at);
     let balance = with_statement(app, customer, read).await?;
     Ok(PastBalance {
         account: account.to_owned(),
@@ -151,26 +154,30 @@ async fn statement(
     let (customer, row) = find(&app, &account).await?;
     let (from, to, currency) = (from.unwrap_or(0), to.unwrap_or(u64::MAX), row.currency);
     let before = before.unwrap_or(u64::MAX);
-    let read = move |statement: Statement| {
+    let network = app.network;
+    let read = move |statement: Statement, past: EventHistory| {
         let lines = statement.filter(|line| line.currency == currency);
         let lines = lines.skip_while(|line| line.at > to || line.event >= before);
-        page(lines.take_while(|line| line.at >= from), limit)
+        let (lines, more) = page(lines.take_while(|line| line.at >= from), limit);
+        let is_recall = |entry: &Hash| past.entry(&network, entry).is_some_and(|it| it.is_recall());
+        (lines.iter().map(|line| render(line, is_recall)).collect::<Vec<_>>(), more)
     };
     let (lines, more) = with_statement(&app, customer, read).await?;
     Ok(StatementResponse {
         account,
         currency: currency.code(),
-        lines: lines.iter().map(render).collect(),
         more,
         next: lines.last().filter(|_| more).map(|line| line.event),
+        lines,
     })
 }
 
-fn render(line: &Line) -> StatementLine {
+fn render(line: &Line, is_recall: impl Fn(&Hash) -> bool) -> StatementLine {
     let (what, of) = match line.key {
         Key::Operation(reference) => ("operation", data_encoding::HEXLOWER.encode(&reference)),
         Key::Grant(author, serial) => ("grant", format!("{author}:{serial}")),
         Key::Release(author, serial, _) => ("release", format!("{author}:{serial}")),
+        Key::Settle(entry) if is_recall(&entry) => ("recall", entry.to_string()),
         Key::Settle(entry) | Key::Provisional(entry) => ("payment", entry.to_string()),
         Key::Refund(entry) => ("refund", entry.to_string()),
         Key::Return(entry) => ("return", entry.to_string()),
