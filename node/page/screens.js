@@ -10,7 +10,7 @@ const FEATURES = {
 
   family: ["Family"],
 
-  statements: ["Statements"],
+  statements: ["Statements", "StatementBusiness", "StatementConsent", "StatementFiles", "StatementSharing"],
 };
 
 export const LAZY_SCREENS = Object.fromEntries(

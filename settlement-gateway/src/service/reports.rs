@@ -1,6 +1,8 @@
 //! Statements, journal exports and audits.
 
 pub(crate) mod auditor_workbook;
+pub(crate) mod consents;
 pub(crate) mod journal;
 pub(crate) mod reconciliation;
 pub(crate) mod statements;
+pub(crate) mod views;

@@ -22,7 +22,7 @@ use super::payments::{
     sweep_rules,
 };
 use super::posting::{holds, kill_switches, lookup};
-use super::reports::{auditor_workbook, journal, reconciliation};
+use super::reports::{auditor_workbook, consents, journal, reconciliation, views};
 use super::risk;
 use super::system::{clock, crashes, resume, status, upgrade};
 use super::vouchers::{self, customer_issued};
@@ -128,6 +128,7 @@ pub(crate) static CUSTOMER_COMMANDS: LazyLock<Vec<Command<CurrentCustomer>>> =
             ),
             ("Delegates and minors", vec![mandates::commands()]),
             ("Vouchers", vec![customer_issued::commands()]),
+            ("Reports", vec![consents::commands(), views::commands()]),
             ("Events", vec![feed::commands(), webhooks::commands(AccessLevel::OwnerOrApiKey)]),
         ])
     });

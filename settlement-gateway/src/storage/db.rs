@@ -12,6 +12,7 @@ pub(crate) mod compat;
 pub(crate) mod complaints;
 #[cfg(any(test, feature = "conformance"))]
 pub mod conformance;
+pub(crate) mod consents;
 mod copying;
 pub(crate) mod customer_details;
 pub(crate) mod devices;
@@ -46,6 +47,7 @@ pub(crate) mod slips;
 pub(crate) mod sql;
 pub mod sqlite;
 pub(crate) mod staff;
+pub(crate) mod statement_labels;
 pub(crate) mod sweep_rules;
 pub(crate) mod tills;
 pub(crate) mod villages;

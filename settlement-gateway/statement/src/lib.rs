@@ -16,7 +16,7 @@ mod xlsx;
 
 use date::{Day as Date, Moment};
 use money::Money;
-pub use pdf::vouchers;
+pub use pdf::{overview, vouchers};
 
 use serde::{Deserialize, Serialize};
 use thiserror::Error;

@@ -4,6 +4,7 @@
 mod draw;
 mod fonts;
 mod layout;
+pub mod overview;
 mod tags;
 pub mod vouchers;
 

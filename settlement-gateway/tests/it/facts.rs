@@ -153,6 +153,33 @@ fn paused_by(bank: &Api, account: &str) -> Value {
 }
 
 #[test]
+fn a_withdrawn_consent_and_its_tags_stay_purged() {
+    let mut site = Site::new();
+    let [(viewer, account), (owner, shared)] = site.customers(100);
+    let terms = json!({ "role": "owner", "with": account, "scope": "lines", "purpose": "Budget", "days": 9, "history_months": 1 });
+    let consent = owner.ok("/v1/consents", &terms);
+    let line = &viewer.read("/v1/statements/family/lines")["lines"][0]["line"];
+    viewer.ok(
+        "/v1/statements/family/labels",
+        &json!({ "account": shared, "date": line["date"], "id": line["id"], "tags": ["wages"] }),
+    );
+    let database = site.path("bank/register.sqlite");
+    let stored_rows = || -> u32 {
+        let count =
+            "SELECT count(*) FROM drawer WHERE kind LIKE 'consent%' OR kind = 'statement-label'";
+        rusqlite::Connection::open(&database)
+            .unwrap()
+            .query_row(count, [], |row| row.get(0))
+            .unwrap()
+    };
+    assert_eq!(stored_rows(), 3);
+    site.back_up();
+    act(&owner, &format!("/v1/consents/{}/withdraw", text(&consent["id"])));
+    site.survives(|_, _| assert_eq!(stored_rows(), 0));
+    site.assert_journal_lacks(&["Budget", "wages"]);
+}
+
+#[test]
 fn pauses_switches_and_guardians_survive() {
     let mut site = Site::new();
     let bank = site.bank();

@@ -51,6 +51,7 @@ mod roles;
 mod sandbox;
 mod scrape;
 mod softhsm;
+mod statements;
 mod stuck;
 mod verdicts;
 mod villages;

@@ -16,6 +16,7 @@ use crate::service::input::{QueryResult, query_params};
 use crate::service::reports::statements::{self, StatementFile, StatementOptions};
 use crate::service::{Service, current_customer};
 use axum::extract::{Path, Request, State};
+use axum::http::{HeaderValue, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Router};
@@ -96,10 +97,12 @@ async fn authorise(
         caller.map_or((None, Ok(())), |caller| public.rate_limits.check(caller, route));
     request.extensions_mut().insert(customer.passkey_user());
     request.extensions_mut().insert(customer);
-    let response = match rate_check {
+    let mut response = match rate_check {
         Ok(()) => next.run(request).await,
         Err(too_many) => too_many.into_response(),
     };
+    // Shared statements must not outlive their consent in a browser cache.
+    response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
     Ok(left.into_iter().fold(response, |response, left| left.add_headers(response)))
 }
 

@@ -1,6 +1,8 @@
 //! Account statements as PDF, spreadsheet or machine-readable files. Dates are in the bank's time
 //! zone.
 
+pub(super) mod classify;
+
 use crate::base::payment_id::PaymentId;
 use crate::base::time_zone;
 use crate::dto::sweep_rules::SweepTrigger;
@@ -11,7 +13,7 @@ use crate::service::error::Problem;
 use crate::service::period::DateRange;
 use crate::service::posting::lookup;
 use crate::service::{Service, blocking};
-use crate::storage::db::{change_requests, holds, notes, payments, slips};
+use crate::storage::db::{change_requests, holds, mandates, notes, payments, slips};
 use crate::storage::journal::AccountRow;
 use hundi_journal::account::{Account, CustomerId, Party};
 use hundi_journal::input::is_part;
@@ -280,6 +282,7 @@ impl StatementContext {
                 let name = holds::counterparty_name(db, &customer, &own)?;
                 context.customers.extend(name.map(|name| (customer, name)));
             }
+            let references: Vec<_> = operations.iter().map(|(reference, _)| *reference).collect();
             for (reference, payer) in operations {
                 if is_part(&reference) {
                     let returned = payments::refunded_transfer(db, &reference)?;
@@ -295,6 +298,11 @@ impl StatementContext {
                 let slip = slips::number(db, &reference)?;
                 context.memos.extend(memo.map(|memo| (reference, memo)));
                 context.slips.extend(slip.map(|slip| (reference, slip)));
+            }
+            for (reference, via) in mandates::via(db, &references)? {
+                let memo = context.memos.entry(reference).or_default();
+                let separator = if memo.is_empty() { "" } else { " · " };
+                *memo = format!("via {}{separator}{memo}", via.delegate_name);
             }
             Ok(context)
         });

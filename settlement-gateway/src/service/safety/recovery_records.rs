@@ -148,6 +148,10 @@ pub(crate) enum Fact {
     AliasRevoked {
         alias: Id,
     },
+    /// A consent to share statements was withdrawn or has expired.
+    ConsentEnded {
+        id: Id,
+    },
 }
 
 /// The assignment of an account to a customer login.
@@ -196,6 +200,7 @@ impl Fact {
             Self::Guardian { ward, .. } => ("guardian", ward.to_vec()),
             Self::Allowance { ward, guardian, .. } => ("allowance", [*ward, *guardian].concat()),
             Self::Closed { .. }
+            | Self::ConsentEnded { .. }
             | Self::Erased { .. }
             | Self::AliasClaimed(_)
             | Self::AliasRevoked { .. }

@@ -97,6 +97,7 @@ pub(crate) fn erase(db: &dyn Database, all: &[ErasureTarget], now: u64) -> Resul
             redact_request(db, request, &[], Some(&account))?;
         }
         erase_metadata(db, target)?;
+        super::consents::erase(db, target.account)?;
     }
     persons.iter().try_for_each(|person| collections::erase(db, person))?;
     for ErasureTarget { account, .. } in all {

@@ -15,15 +15,15 @@ pub(super) type Length = i32;
 pub(super) const PAGE: (Length, Length) = (595_276, 841_890);
 
 /// The page margin.
-const MARGIN: Length = 46_000;
-const RIGHT: Length = PAGE.0 - MARGIN;
-const WIDTH: Length = RIGHT - MARGIN;
+pub(super) const MARGIN: Length = 46_000;
+pub(super) const RIGHT: Length = PAGE.0 - MARGIN;
+pub(super) const WIDTH: Length = RIGHT - MARGIN;
 
 /// The lower limit of the table, above the footer.
-const BOTTOM: Length = PAGE.1 - 62_000;
+pub(super) const BOTTOM: Length = PAGE.1 - 62_000;
 
 /// Between two columns.
-const GAP: Length = 12_000;
+pub(super) const GAP: Length = 12_000;
 
 /// Maximum graphemes measured per cell. This is more than a cell can show.
 const LETTERS_MAX: usize = 300;
@@ -101,9 +101,17 @@ pub(super) fn letters(statement: &Statement) -> BTreeSet<char> {
 
 /// The pages of a statement.
 pub(super) fn lay_out(statement: &Statement, measure: Measure) -> Result<Vec<Page>, WriteError> {
+    lay_out_after(Vec::new(), statement, measure)
+}
+
+/// Appends the pages of a statement to `pages`, and adds a footer to all.
+pub(super) fn lay_out_after(
+    mut pages: Vec<Page>,
+    statement: &Statement,
+    measure: Measure,
+) -> Result<Vec<Page>, WriteError> {
     let words = statement.language.words();
     let period = Day::parse(&statement.from)?.until(Day::parse(&statement.to)?, words);
-    let mut pages = Vec::new();
     for account in &statement.accounts {
         let money = Money::of(&account.currency)?;
         let columns = Columns::of(account, &money, words, measure);
@@ -146,16 +154,16 @@ pub(super) fn lay_out(statement: &Statement, measure: Measure) -> Result<Vec<Pag
 }
 
 /// The current page and vertical cursor.
-struct Sheet<'a> {
-    measure: Measure<'a>,
-    page: Page,
-    y: Length,
+pub(super) struct Sheet<'a> {
+    pub(super) measure: Measure<'a>,
+    pub(super) page: Page,
+    pub(super) y: Length,
     /// The role assigned to subsequent text.
-    part: TextRole,
+    pub(super) part: TextRole,
 }
 
 impl Sheet<'_> {
-    fn text(&mut self, x: Length, text: &str, style: Style, ink: Ink) {
+    pub(super) fn text(&mut self, x: Length, text: &str, style: Style, ink: Ink) {
         if !text.is_empty() {
             let (y, text, part) = (self.y, text.to_owned(), self.part);
             self.page.push(Mark::Text { x, y, text, style, ink, part });
@@ -169,18 +177,18 @@ impl Sheet<'_> {
     }
 
     /// Adds text right-aligned at `x`.
-    fn right(&mut self, x: Length, text: &str, style: Style, ink: Ink) {
+    pub(super) fn right(&mut self, x: Length, text: &str, style: Style, ink: Ink) {
         self.text(x - (self.measure)(text, style), text, style, ink);
     }
 
-    fn fill(&mut self, x: Length, y: Length, width: Length, height: Length, ink: Ink) {
+    pub(super) fn fill(&mut self, x: Length, y: Length, width: Length, height: Length, ink: Ink) {
         self.page.push(Mark::Fill { x, y, width, height, ink });
     }
 }
 
-const ROW: Style = plain(8_500);
+pub(super) const ROW: Style = plain(8_500);
 const MEMO: Style = plain(7_500);
-const HEAD: Style = bold(8_000);
+pub(super) const HEAD: Style = bold(8_000);
 
 /// Column positions: the left edge for text, the right edge for amounts.
 struct Columns {

@@ -2,6 +2,7 @@
 
 use super::{Access, Fact};
 use crate::dto::cash::CountAdjustment;
+use crate::storage::db::consents::purge_stmts;
 use crate::storage::db::guardians::{self, Link};
 use crate::storage::db::rows::SqlStatement;
 use crate::storage::db::vouchers::cancel_stmt;
@@ -33,6 +34,7 @@ impl Fact {
         Ok(match *self {
             Self::Pause { account, pause } => customer_details::pause_stmts(&account, pause)?,
             Self::Closed { account, at } => vec![notes::close_account_stmt(&account, at)],
+            Self::ConsentEnded { id } => purge_stmts(&id),
             Self::Erased { account } => Vec::from_iter(erase::schedule_stmt(db, &account)?),
             Self::AliasClaimed(ref claim) => aliases::claim_stmts(claim)?,
             Self::AliasRevoked { alias } => aliases::revoke_stmts(&alias)?,

@@ -14,7 +14,7 @@ import java.util.Base64;
 import org.json.JSONObject;
 
 /**
- * Saves the counter's statements in Downloads. They are blobs, which a WebView cannot download and the page's content
+ * Saves statements in Downloads. They are blobs, which a WebView cannot download and the page's content
  * security policy forbids fetching. So a script remembers the last blob, and Java polls for it: no port is needed.
  */
 final class Downloads implements DownloadListener {

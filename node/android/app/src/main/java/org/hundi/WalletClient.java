@@ -172,8 +172,8 @@ final class WalletClient extends WebViewClient {
         if (destroyed || port != null) {
             return;
         }
+        downloads.install();
         if (!walletShown) {
-            downloads.install();
             return;
         }
         final int expected = document;

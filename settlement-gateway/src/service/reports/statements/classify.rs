@@ -1,0 +1,187 @@
+//! Classifies an account's statement lines as income, spending or neither, from the journal alone.
+//! Names and memos cost database queries, so [`describe`] adds them only to lines that are shown.
+
+use super::{StatementContext, customer, device, id, render};
+use crate::service::Service;
+use crate::service::accounts::recovered::RecoveryHistory;
+use crate::service::error::Problem;
+use crate::service::period::DateRange;
+use crate::storage::db::{holds, payments};
+use crate::storage::journal::AccountRow;
+use hundi_journal::account::{Account, CustomerId};
+use hundi_journal::hold::{EscrowId, History, Purpose};
+use hundi_journal::movements::{Movement, Period};
+use hundi_journal::past::{EventHistory, Topic};
+use hundi_journal::state::EntryContent;
+use hundi_journal::transaction::Key;
+use hundi_ledger::id::NetworkId;
+use hundi_statement::Kind;
+use serde::Serialize;
+use std::collections::{BTreeMap, BTreeSet};
+use utoipa::ToSchema;
+
+/// The total that a line counts towards. A refund reduces the total of its payment.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Flow {
+    Income,
+    Spending,
+    /// A transfer between a customer's own accounts or, in the family view, between members.
+    Internal,
+    /// A cash deposit or withdrawal.
+    Cash,
+    /// Money entering or leaving a hold that has paid nobody, such as an unused voucher.
+    Held,
+    /// A correction by the bank or, in the business view, a personal payment.
+    Other,
+}
+
+/// The classification of one movement.
+#[derive(Debug)]
+pub(crate) struct Class {
+    pub(crate) flow: Flow,
+    /// The counterparty, if it is a single account at this bank.
+    pub(crate) party: Option<CustomerId>,
+    /// The payment's ID. For a refund, that of the original payment.
+    pub(crate) payment: String,
+    /// Whether the customer is collecting shares of a bill that they paid.
+    pub(crate) is_reimbursement: bool,
+}
+
+/// Reads an account's movements, with one class for each.
+pub(crate) async fn read(
+    app: &Service,
+    (own, row): (CustomerId, &AccountRow),
+    days: DateRange,
+) -> Result<(Period, Vec<Class>), Problem> {
+    let (currency, network, range) =
+        (row.currency, app.network, days.to_timestamps(&app.state.config.zone));
+    let (movements, past) =
+        app.bank.ask(move |bank| (bank.movements(own, currency), bank.past().clone())).await?;
+    let read = app.with_journal(move |journal| {
+        let period = movements.between(range.start, range.end.saturating_sub(1));
+        let mut classifier = Classifier { own, past, network, escrows: BTreeMap::new() };
+        let classes: Vec<Class> =
+            period.movements.iter().map(|it| classifier.classify(it)).collect();
+        journal.sound().map(|()| (period, classes))
+    });
+    let (period, mut classes) = read.await?;
+    let devices: BTreeSet<_> =
+        period.movements.iter().filter_map(|it| Some(device(&it.other?)?.key)).collect();
+    let owners = app.bank.ask(move |bank| {
+        let owners =
+            devices.into_iter().filter_map(|key| Some((key, bank.authors().get(&key)?.customer)));
+        owners.filter(|(_, owner)| *owner != own).collect::<BTreeMap<_, _>>()
+    });
+    let owners = owners.await?;
+    let resolved = app.with_db(move |db| {
+        for (movement, class) in period.movements.iter().zip(&mut classes) {
+            class.party =
+                class.party.or_else(|| owners.get(&device(&movement.other?)?.key).copied());
+            if let Key::Operation(reference) = movement.key
+                && hundi_journal::input::is_part(&reference)
+            {
+                let share = || holds::refunded_share(&customer(&movement.other?)?, &reference);
+                let original = payments::refunded_transfer(db, &reference)?.or_else(share);
+                class.payment = id(&Key::Operation(original.unwrap_or(reference)));
+            }
+        }
+        Ok((period, classes))
+    });
+    resolved.await
+}
+
+/// Renders movements exactly as the account statement does.
+pub(crate) async fn describe(
+    app: &Service,
+    account: (CustomerId, &AccountRow),
+    period: &Period,
+) -> Result<hundi_statement::Account, Problem> {
+    let names = StatementContext::load(app, account.0, period).await?;
+    Ok(render(app, account, period, &names, &RecoveryHistory::load(app).await?))
+}
+
+struct Classifier {
+    own: CustomerId,
+    past: EventHistory,
+    network: NetworkId,
+    escrows: BTreeMap<EscrowId, EscrowParties>,
+}
+
+impl Classifier {
+    fn classify(&mut self, movement: &Movement) -> Class {
+        let (kind, is_credit) = (StatementContext::default().kind(movement), movement.change > 0);
+        let flow = match kind {
+            Kind::Counter => Flow::Cash,
+            Kind::Sweep | Kind::TopUp => Flow::Internal,
+            Kind::Correction => Flow::Other,
+            _ if is_credit != (kind == Kind::Refund) => Flow::Income,
+            _ => Flow::Spending,
+        };
+        // Money released from review comes from the customer's own pending account.
+        let party = movement.other.as_ref().and_then(customer).filter(|it| *it != self.own);
+        let class =
+            Class { flow, party, payment: self.payment_id(movement), is_reimbursement: false };
+        let (Some(escrow), Key::Operation(reference)) =
+            (party.as_ref().and_then(EscrowId::of), movement.key)
+        else {
+            return class;
+        };
+        let parties = self
+            .escrows
+            .entry(escrow)
+            .or_insert_with(|| EscrowParties::read(&self.past, &self.network, escrow));
+        if escrow.is_capture(&reference) {
+            return Class {
+                party: sole(&parties.payers),
+                is_reimbursement: parties.is_reimbursement,
+                ..class
+            };
+        }
+        let flow = if parties.payees.is_empty() { Flow::Held } else { Flow::Spending };
+        Class { flow, party: sole(&parties.payees), ..class }
+    }
+
+    fn payment_id(&self, movement: &Movement) -> String {
+        if let (true, Key::Settle(entry) | Key::Refund(entry)) = (movement.is_refund, movement.key)
+            && let Some(EntryContent::Refund { original, .. }) =
+                self.past.entry(&self.network, &entry).and_then(|it| it.opened)
+        {
+            return original.to_string();
+        }
+        id(&movement.key)
+    }
+}
+
+/// The accounts that have funded a hold, and those that it has paid.
+#[derive(Default)]
+struct EscrowParties {
+    payers: BTreeSet<Account>,
+    payees: BTreeSet<Account>,
+    is_reimbursement: bool,
+}
+
+impl EscrowParties {
+    fn read(past: &EventHistory, network: &NetworkId, escrow: EscrowId) -> Self {
+        let terms = History::read(past, network, escrow).hold().map(|it| it.terms);
+        let is_reimbursement = terms.is_some_and(|it| {
+            matches!(it.purpose, Purpose::Shares { .. }) && it.payee == Some(it.owner)
+        });
+        let mut parties = Self { is_reimbursement, ..Self::default() };
+        let events = past.about(network, &Topic::Customer(escrow.account()), u64::MAX, usize::MAX);
+        for transaction in events.iter().flat_map(|it| &it.transactions) {
+            let is_capture =
+                matches!(transaction.key(), Key::Operation(it) if escrow.is_capture(&it));
+            for posting in transaction.postings().iter().filter(|it| it.account != escrow.escrow())
+            {
+                if is_capture { &mut parties.payees } else { &mut parties.payers }
+                    .insert(posting.account);
+            }
+        }
+        parties
+    }
+}
+
+fn sole(accounts: &BTreeSet<Account>) -> Option<CustomerId> {
+    accounts.first().filter(|_| accounts.len() == 1).and_then(customer)
+}

@@ -1,0 +1,63 @@
+//! A customer's business profile: the accounts of the business view, and GST details.
+
+use super::gstr1;
+use crate::service::Service;
+use crate::service::current_customer::{Call, Customer};
+use crate::service::error::Problem;
+use crate::service::reports::consents::choose_accounts;
+use crate::storage::db::collections::Collection;
+use hundi_journal::account::CustomerId;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// Profiles by the account that was the customer's primary one when saved.
+const PROFILES: Collection<BusinessProfile> = Collection::of("business-profile");
+
+#[derive(Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub(super) struct BusinessProfile {
+    /// The accounts in the business view. Null means all.
+    pub(super) accounts: Option<Vec<String>>,
+    pub(super) gstin: Option<String>,
+    /// The GST rate included in prices, in hundredths of a percent: 1800 is 18 %.
+    pub(super) gst_rate_bp: Option<u16>,
+}
+
+/// Replaces the business profile.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct BusinessRequest {
+    accounts: Option<Vec<String>>,
+    gstin: Option<String>,
+    gst_rate_bp: Option<u16>,
+}
+
+pub(super) async fn load(app: &Service, me: &Customer) -> Result<BusinessProfile, Problem> {
+    let own = me.all_accounts();
+    let found = app.with_db(move |db| {
+        own.iter().find_map(|it| PROFILES.get(db, &it.0).transpose()).transpose()
+    });
+    Ok(found.await?.unwrap_or_default())
+}
+
+pub(super) async fn show(Call { app, by: me, .. }: Call) -> Result<BusinessProfile, Problem> {
+    load(&app, &me).await
+}
+
+pub(super) async fn set(
+    Call { app, by: me, .. }: Call,
+    body: BusinessRequest,
+) -> Result<BusinessProfile, Problem> {
+    let accounts = body.accounts.map(|it| choose_accounts(&me, Some(it))).transpose()?;
+    let profile = BusinessProfile {
+        accounts: accounts
+            .map(|all| all.into_iter().map(|it| CustomerId(it).to_string()).collect()),
+        gstin: body.gstin.as_deref().map(gstr1::validate_gstin).transpose()?,
+        gst_rate_bp: body.gst_rate_bp.map(gstr1::validate_rate).transpose()?,
+    };
+    app.cache.check_update_rate(&me.key)?;
+    let primary = me.account(None)?.0.0;
+    let mut changes: Vec<_> =
+        me.all_accounts().iter().map(|it| PROFILES.forgetting(&it.0)).collect();
+    changes.push(PROFILES.adding(&primary, Some(primary), &profile)?);
+    app.with_db(move |db| db.change(&changes)).await.map(|_| profile)
+}

@@ -1,0 +1,39 @@
+//! Labels that a reader puts on statement lines: tags and tax treatment.
+
+use super::collections::Collection;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// Labels by their `key`. The secondary key is the reader's account or, for lines read under a
+/// consent, that consent, so that deleting either deletes the labels.
+pub(crate) const LABELS: Collection<StoredLabel> = Collection::of("statement-label");
+
+#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct StoredLabel {
+    pub(crate) key: [u8; 16],
+    pub(crate) label: LineLabel,
+}
+
+/// A reader's annotations of a payment and its refunds.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub(crate) struct LineLabel {
+    pub(crate) tags: Vec<String>,
+    /// Overrides how the business view counts the payment.
+    pub(crate) treatment: Option<TaxTreatment>,
+    /// Overrides the business's GST rate, in hundredths of a percent.
+    pub(crate) gst_rate_bp: Option<u16>,
+    /// The buyer's two-digit GST state code. Defaults to the state of the business.
+    pub(crate) place_of_supply: Option<String>,
+}
+
+/// The treatment of a payment in the business view and GSTR-1.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum TaxTreatment {
+    /// A sale to a consumer, or an expense.
+    Business,
+    /// A sale that is reported by invoice (B2B or B2CL), and so left out of the GSTR-1 file.
+    Invoiced,
+    /// Neither a sale nor an expense.
+    Personal,
+}

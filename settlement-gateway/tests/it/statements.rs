@@ -1,0 +1,219 @@
+//! Statement views: totals, paging, labels and files.
+
+mod consents;
+mod gstr1;
+
+use crate::client::Api;
+use crate::counter::customer;
+use crate::devices::ask_by;
+use crate::gateway::{Running, init, open};
+use hundi_people::{Payee, Person};
+use serde_json::{Value, json};
+
+async fn run(test: impl FnOnce(&Api, &Api) + Send + 'static) {
+    let dir = tempfile::tempdir().unwrap();
+    let (gateway, public) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
+    gateway.with(move |bank| test(bank, &public)).await;
+    gateway.stop().await;
+}
+
+/// A customer who has only a wallet.
+fn wallet(bank: &Api, public: &Api, name: &str, seed: u8) -> (Api, String, Person) {
+    let (device, account) = open(bank, name, seed, 100_000, 10_000);
+    let (_, login) = ask_by(public, &device, "/v1/logins/device", Some("login"));
+    (public.with_token(text(&login["token"])), account, device)
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap()
+}
+
+fn items(value: &Value) -> &[Value] {
+    value.as_array().unwrap()
+}
+
+fn send(api: &Api, path: &str, body: Value) -> Value {
+    let (status, response) = api.move_by(&body.to_string(), path, &body);
+    assert_eq!(status, 200, "{response}");
+    response
+}
+
+fn pay(api: &Api, to: &str, minor: u64) -> Value {
+    send(api, "/v1/payments", json!({ "to": to, "amount_minor": minor }))
+}
+
+fn refund(api: &Api, payment: &Value, minor: u64) {
+    send(
+        api,
+        &format!("/v1/payments/{}/refunds", text(&payment["id"])),
+        json!({ "amount_minor": minor }),
+    );
+}
+
+fn flows(of: &Value) -> [i64; 6] {
+    ["income", "spending", "internal", "cash", "held", "other"]
+        .map(|it| of["totals"][format!("{it}_minor")].as_i64().unwrap())
+}
+
+/// Returns the summary of a view's first currency.
+fn summary(api: &Api, view: &str) -> Value {
+    api.read(&format!("/v1/statements/{view}"))["currencies"][0].clone()
+}
+
+fn line(api: &Api, view: &str, change: i64) -> Value {
+    let page = api.read(&format!("/v1/statements/{view}/lines"));
+    items(&page["lines"])
+        .iter()
+        .find(|it| it["line"]["change_minor"] == change)
+        .cloned()
+        .unwrap_or_default()
+}
+
+fn label(api: &Api, view: &str, line: &Value, mut body: Value) -> Value {
+    body["account"] = line["account"].clone();
+    body["date"] = line["line"]["date"].clone();
+    body["id"] = line["line"]["id"].clone();
+    api.post(&format!("/v1/statements/{view}/labels"), &body).1
+}
+
+fn content(file: &Value) -> String {
+    String::from_utf8_lossy(
+        &data_encoding::BASE64.decode(text(&file["base64"]).as_bytes()).unwrap(),
+    )
+    .into_owned()
+}
+
+fn export(api: &Api, view: &str, format: &str) -> String {
+    content(&api.read(&format!("/v1/statements/{view}/export?format={format}")))
+}
+
+/// Checks each account's totals, balances and paged lines against its account statement.
+fn assert_reconciled(api: &Api) {
+    let view = api.read("/v1/statements/combined");
+    let period = format!("{}_{}", text(&view["from"]), text(&view["to"]));
+    let (mut lines, mut cursor) = (Vec::new(), Some(String::new()));
+    while let Some(before) = cursor {
+        let page = api.read(&format!("/v1/statements/combined/lines?limit=3{before}"));
+        lines.extend_from_slice(items(&page["lines"]));
+        cursor = page["next"].as_str().map(|it| format!("&before={it}"));
+    }
+    for account in items(&view["currencies"]).iter().flat_map(|it| items(&it["accounts"])) {
+        let statement = &api
+            .read(&format!("/v1/accounts/{}/statements/{period}.json", text(&account["account"])))
+            ["accounts"][0];
+        let [income, spending, rest @ ..] = flows(account);
+        assert_eq!(statement["closing_minor"], income - spending + rest.iter().sum::<i64>());
+        assert_eq!(statement["closing_minor"], account["closing_minor"]);
+        let own = lines.iter().rev().filter(|it| it["account"] == account["account"]);
+        assert_eq!(
+            own.map(|it| it["line"].clone()).collect::<Vec<_>>(),
+            items(&statement["lines"])
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn totals_reconcile_with_offline_payments_vouchers_refunds_and_recalls() {
+    run(|bank, public| {
+        let (asha, account, mut phone) = wallet(bank, public, "Asha", 11);
+        let (shop, till, shop_phone) = wallet(bank, public, "Shop", 12);
+        let own = Payee::from(&phone);
+        bank.submit(&[phone.pay(&shop_phone, 700).item, phone.pay(own, 900).item]);
+        let ledger = bank.read(&format!("/v1/accounts/{account}/statement"));
+        assert_eq!(ledger["lines"][0]["what"], "recall", "{ledger}");
+        refund(&shop, &pay(&asha, &till, 5_000), 1_000);
+        let [spent, kept, _unused] = [2_000, 2_100, 2_200]
+            .map(|it| send(&asha, "/v1/vouchers", json!({ "amount_minor": it })));
+        shop.ok("/v1/vouchers/take", &json!({ "code": spent["vouchers"][0]["code"] }));
+        bank.ok(&format!("/v1/vouchers/{}/void", kept["sheet"]), &json!({}));
+        assert_eq!(flows(&summary(&asha, "combined")), [0, 6_700, 0, 100_000, -2_200, 0]);
+        bank.ok(&format!("/v1/accounts/{till}/category"), &json!({ "mcc": "5411" }));
+        let category = &summary(&asha, "combined")["categories"][0];
+        assert_eq!((text(&category["name"]), flows(category)[1]), ("groceries", 6_700));
+        assert_eq!(flows(&summary(&shop, "business")), [6_700, 0, 0, 100_000, 0, 0]);
+        [&asha, &shop].into_iter().for_each(assert_reconciled);
+
+        // A remembered tag covers every way to pay the shop, refunds and later payments.
+        let offline = line(&asha, "combined", -700);
+        label(&asha, "combined", &offline, json!({ "tags": [" =Tea", "=tea"], "remember": true }));
+        pay(&asha, &till, 30);
+        let tagged = || flows(&summary(&asha, "combined")["tags"][0])[1];
+        assert_eq!(tagged(), 6_730);
+        label(&asha, "combined", &line(&asha, "combined", -5_000), json!({}));
+        assert_eq!(tagged(), 2_730);
+        assert_eq!(items(&asha.read("/v1/statements/combined/lines?tag=%3DTea")["lines"]).len(), 3);
+        assert_eq!(summary(&shop, "combined")["tags"], json!([]));
+        assert!(export(&asha, "combined", "csv").contains(",'=tea,"));
+        assert!(export(&asha, &account, "xlsx").starts_with("PK"));
+        assert_eq!(label(&shop, "combined", &offline, json!({}))["code"], "no-line");
+        for tags in [json!([""]), json!(["a\nb"]), json!(["x".repeat(73)]), json!(vec!["a"; 6])] {
+            assert_eq!(
+                label(&asha, "combined", &offline, json!({ "tags": tags }))["code"],
+                "bad-tag"
+            );
+        }
+        for (path, code) in [
+            (&*till, "no-view"),
+            ("combined?period=9999", "bad-period"),
+            ("combined?period=2020-01-01_2021-01-01", "bad-period"),
+            ("family?period=2020-01-05", "bad-period"),
+            ("combined/lines?limit=0", "bad-page"),
+            ("combined/lines?before=x", "bad-page"),
+            ("combined/export?format=xml", "bad-format"),
+        ] {
+            assert_eq!(asha.get(&format!("/v1/statements/{path}")).1["code"], code, "{path}");
+        }
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn own_transfers_are_neither_income_nor_spending_and_currencies_stay_apart() {
+    run(|bank, public| {
+        let (asha, first) = customer(bank, public, "Asha", "98765 43210", 10_000);
+        let [second, _] = ["INR", "JPY"].map(|currency| {
+            let opened = bank.ok("/v1/accounts", &json!({ "name": "Asha", "currency": currency }));
+            let account = text(&opened["account"]).to_owned();
+            bank.ok(&format!("/v1/accounts/{account}/fund"), &json!({ "amount_minor": 500 }));
+            bank.ok(&format!("/v1/accounts/{first}/merge"), &json!({ "other": account }));
+            account
+        });
+        pay(&asha, &second, 4_000);
+        let view = asha.read("/v1/statements/combined");
+        let totals: Vec<_> = items(&view["currencies"]).iter().map(flows).collect();
+        assert_eq!(totals, [[0, 0, 0, 10_500, 0, 0], [0, 0, 0, 500, 0, 0]]);
+        asha.ok("/v1/business", &json!({ "accounts": [second] }));
+        for view in [&second, "business"] {
+            assert_eq!(flows(&summary(&asha, view)), [0, 0, 4_000, 500, 0, 0]);
+        }
+        assert_reconciled(&asha);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_minor_joins_the_family_view_and_a_delegate_is_only_named() {
+    run(|bank, public| {
+        let [(asha, ..), (ravi, delegate, _), (child, minor, _)] =
+            [("Asha", 11), ("Ravi", 12), ("Mini", 13)]
+                .map(|(name, seed)| wallet(bank, public, name, seed));
+        let policy = json!({ "payment_max_minor": 900, "day_max_minor": 900 });
+        let [delegation, _] = [("delegations", &ravi, &delegate), ("minors", &child, &minor)].map(
+            |(kind, spender, account)| {
+                let invited =
+                    asha.ok(&format!("/v1/{kind}"), &json!({ "to": account, "policy": policy }));
+                assert_eq!(items(&summary(&asha, "family")["accounts"]).len(), 1);
+                spender.ok(&format!("/v1/{kind}/{}/accept", text(&invited["id"])), &json!({}))
+            },
+        );
+        send(
+            &ravi,
+            "/v1/payments",
+            json!({ "to": minor, "amount_minor": 300, "delegation": delegation["id"] }),
+        );
+        let paid = line(&asha, "family", -300);
+        assert_eq!([&paid["flow"], &paid["line"]["memo"]], ["internal", "via Ravi"]);
+        assert_eq!(items(&summary(&child, "family")["accounts"]).len(), 1);
+    })
+    .await;
+}
