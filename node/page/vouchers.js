@@ -58,7 +58,7 @@ export function Vouchers({ own, balance, claims, go }) {
   const [open, taken] = [sheets.filter((it) => it.vouchers && it.until > bankNow(own)), claims.filter((it) => it.is_own)];
   const returning = sheets.filter(isReturning).map((it) => html`<p class="leads"><b>${money(it.each_minor, it.currency)}</b>
     <span class="soft small">${say("voucher-returns-on", returnsOn(it))}</span></p>`);
-  return html`<section class="screen"><${Bar} title=${say("vouchers")} />
+  return html`<section class="screen vouchers"><${Bar} title=${say("vouchers")} />
     <div class="body grows"><${Problem} text=${problem} /><p>${say("vouchers-why")}</p>
       ${open.length > 0 && html`<div><h2>${say("vouchers-own")}</h2>${open.map(row)}</div>`}
       ${returning.length > 0 && html`<div><h2>${say("vouchers-returning")}</h2>${returning}</div><p class="soft small">${say("vouchers-returning-why")}</p>`}
