@@ -1,7 +1,6 @@
 // The wallet: what the device says, looked at again and again, and the screen that a person is at.
 
 import { html, render, useCallback, useEffect, useMemo, useState } from "/page/vendor/preact.js";
-import { Account } from "/page/account.js";
 import { Toast, useArrived } from "/page/arrived.js";
 import { Ask, Collect, Poster } from "/page/ask.js";
 import { useClaims } from "/page/claims.js";
@@ -9,14 +8,11 @@ import { isPayment as isPaymentCode } from "/page/codes.js";
 import { useBank } from "/page/credited.js";
 import { Detail, Refund } from "/page/detail.js";
 import { ask, brought, enter, onNews, phone, table, watch } from "/page/device.js";
-import { Evening } from "/page/evening.js";
 import { tendGroups } from "/page/groups.js";
-import { History } from "/page/history.js";
 import { Home } from "/page/home.js";
 import { Again, Digits, Join, Newcomer, Unusable } from "/page/join.js";
 import { Laptop } from "/page/laptop.js";
 import { screenToResume } from "/page/lazy.js";
-import { Limit } from "/page/limit.js";
 import { Lock } from "/page/lock.js";
 import { Notify, keepNotified } from "/page/notify.js";
 import { Online } from "/page/online.js";
@@ -27,10 +23,10 @@ import { People, Person, tellBank } from "/page/people.js";
 import { platform } from "/page/platform.js";
 import { CheckReceipt, ShowReceipt } from "/page/receipts.js";
 import { isPutAway, openSale, tellWithdrawn } from "/page/sale.js";
+import { loadDecoder } from "/page/scan.js";
 import { LAZY_SCREENS } from "/page/screens.js";
 import { ShortCode, Taken } from "/page/taken.js";
 import { Village, callBoxes, learn } from "/page/village.js";
-import { NewVoucher, Voucher, Vouchers } from "/page/vouchers.js";
 import { withVouchers } from "/page/voucher-sale.js";
 import { Waiting } from "/page/waiting.js";
 import { language, say, speak } from "/page/words.js";
@@ -44,7 +40,7 @@ const SAME_PURCHASE_S = 600;
 /** So long a line may take to come, or to come back, before anybody reads that there is none; milliseconds. */
 const AWAY_AFTER = 3000;
 
-const SCREENS = { Account, Again, Ask, Asked, CheckReceipt, Collect, Confirm, Detail, Digits, Evening, History, Home, Laptop, Limit, Lock, NewVoucher, Notify, Online, Pay, People, Person, Poster, Refund, ShortCode, ShowReceipt, Taken, Village, Voucher, Vouchers, Waiting, ...LAZY_SCREENS, ...platform.screens };
+const SCREENS = { Again, Ask, Asked, CheckReceipt, Collect, Confirm, Detail, Digits, Home, Laptop, Lock, Notify, Online, Pay, People, Person, Poster, Refund, ShortCode, ShowReceipt, Taken, Village, Waiting, ...LAZY_SCREENS, ...platform.screens };
 
 /** Screens at which somebody waits for a payment. */
 const AWAITING = ["Ask", "Collect", "Poster", "Online"];
@@ -133,6 +129,7 @@ function Wallet() {
   }, [device.state]);
   useEffect(() => { if (device.state === "open" && known?.own?.joined) callBoxes(); }, [device, known?.own?.joined]);
   useEffect(() => { if (known?.own?.joined) tendGroups(); }, [known?.own?.joined]);
+  useEffect(() => { if (known?.balance?.currency) loadDecoder().catch(() => {}); }, [known?.balance?.currency]);
   useEffect(() => learn(bank.account?.box), [bank.account?.box]);
   useEffect(() => {
     // On a table another phone's code is held to this one's camera.

@@ -8,7 +8,6 @@ import { FirstScreen } from "/page/home.js";
 import { toNext } from "/page/languages.js";
 import { Back, Bar, Dock, Seal, Sum } from "/page/parts.js";
 import { platform } from "/page/platform.js";
-import { forgetVouchers } from "/page/vouchers.js";
 import { language, money, say, switchLanguage } from "/page/words.js";
 
 /** Why a device does not answer, and what to do. */
@@ -100,8 +99,7 @@ export function Again({ invitation, payments, balance, go }) {
   const begin = () => {
     forgetListed();
     localStorage.removeItem("aliases");
-    forgetVouchers();
-    beginAgain(invitation);
+    import("/page/vouchers.js").then((it) => it.forgetVouchers()).finally(() => beginAgain(invitation));
   };
   return html`<section class="screen"><div class="middle"><h1 class="name">${say("again-sure")}</h1><p class="soft">${say("again-why")}</p>
       <${Problem} text=${waits > 0 && say("again-waits", { sum: money(waits, balance.currency) })} /></div>

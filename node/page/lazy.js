@@ -23,14 +23,14 @@ const loadStyles = (href) => new Promise((onload, onerror) => {
 
 /**
  * Loads a feature's `app.js` and words. If the module exports `hasStyles`, loads its `style.css`; if it exports `ready`, awaits that.
- * @param {string} feature A folder of `/page/features`, or an absolute path.
+ * @param {string} feature A folder of `/page/features`, or the absolute path of a folder or of a single module.
  * @returns {Promise<any>}
  */
 export async function loadFeature(feature) {
   if (!modules.has(feature)) {
     if (isOutdated) throw new Error(say("feature-missing"));
     const folder = feature.startsWith("/") ? feature : `/page/features/${feature}`;
-    const [module] = await Promise.all([import(`${folder}/app.js`), learnWords(`${folder}/words`)]);
+    const [module] = await Promise.all(feature.endsWith(".js") ? [import(feature)] : [import(`${folder}/app.js`), learnWords(`${folder}/words`)]);
     await Promise.all([module.hasStyles && loadStyles(`${folder}/style.css`), module.ready?.()]);
     modules.set(feature, module);
   }

@@ -1,7 +1,7 @@
 // Paying online, from the account at the bank: for sums that are more than this phone can promise.
 
 import { html, useEffect, useState } from "/page/vendor/preact.js";
-import { LogIn } from "/page/account.js";
+import { lazyPart } from "/page/lazy.js";
 import { Problem } from "/page/codes.js";
 import { ask } from "/page/device.js";
 import { sendOnce } from "/page/once.js";
@@ -13,6 +13,8 @@ import { Paid, Sealed, Slip } from "/page/slip.js";
 import { clock, day, has, say } from "/page/words.js";
 
 const KEPT = "online";
+
+const LogIn = lazyPart("/page/account.js", "LogIn");
 
 /** Payments that were sent and have no answer. Each is kept with its key, by which it is paid once however often it is sent. */
 export const unanswered = () => JSON.parse(localStorage.getItem(KEPT) ?? "[]");

@@ -1,6 +1,15 @@
 // Reading a payee's code: with the camera, or from a picture.
 
-import decodeQR from "/page/vendor/qr-decode.js";
+let decodeQR;
+let failures = 0;
+
+/** Loads the decoder, which the first screen does not wait for. Browsers retry a failed import only under another URL. */
+export async function loadDecoder() {
+  decodeQR ??= (await import(`/page/vendor/qr-decode.js${failures ? `#${failures}` : ""}`).catch((error) => {
+    failures += 1;
+    throw error;
+  })).default;
+}
 
 /** Wider pictures than this only take longer. */
 const WIDTH_MAX = 900;
@@ -36,6 +45,7 @@ export async function look(video, found) {
       throw error;
     });
   };
+  await loadDecoder();
   await open();
   const next = () => {
     if (!going) return;
@@ -54,6 +64,6 @@ export async function look(video, found) {
 
 /** What the code in a picture says; nothing when there is none. */
 export async function readPicture(file) {
-  const picture = await createImageBitmap(file);
+  const [picture] = await Promise.all([createImageBitmap(file), loadDecoder()]);
   return read(picture, picture.width, picture.height);
 }

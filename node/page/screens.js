@@ -2,8 +2,13 @@
 
 import { lazyScreen } from "/page/lazy.js";
 
-/** The screens that each feature's `app.js` exports. `go(name, props)` opens one. */
+/** The screens that each feature or module exports. `go(name, props)` opens one. */
 const FEATURES = {
+  "/page/account.js": ["Account"],
+  "/page/evening.js": ["Evening"],
+  "/page/history.js": ["History"],
+  "/page/limit.js": ["Limit"],
+  "/page/vouchers.js": ["NewVoucher", "Voucher", "Vouchers"],
   "/page/groups": ["Groups"],
 
   aliases: ["Alias", "Aliases", "ConfirmPayee", "NewAlias", "PayTo", "RotateAlias"],

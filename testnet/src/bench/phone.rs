@@ -23,7 +23,7 @@ const SLOWER: u32 = 6;
 /// What is to hold.
 const GOALS: [(&str, u64); 10] = [
     ("core_kb", 300),
-    ("page_kb", 450),
+    ("first_load_kb", 450),
     ("start_ms", 500),
     ("accepted_ms", 1_500),
     ("paid_ms", 300),
@@ -59,6 +59,8 @@ pub fn run() -> Result<Report> {
     figures.extend(sizes.map(|(name, kb)| (name.to_owned(), kb)));
     let counter = Counter::open()?;
     let driver = Driver::start()?.full();
+    let first_load = first_load_kb(&counter.arrive(&driver, "Meena", false)?)?;
+    figures.insert("first_load_kb".to_owned(), first_load);
     let ravi = counter.welcome(&driver, "Ravi's Tea", false)?;
     let asha = counter.welcome(&driver, "Asha", false)?;
     // All boxes have one port: this one has an address of its own.
@@ -103,7 +105,7 @@ pub fn run() -> Result<Report> {
     Ok(Report { facts, expectations, elapsed_ms, ..Report::default() })
 }
 
-/// Kilobytes of the device, of the whole wallet, and of what comes with the first group, as a proxy compresses them.
+/// Kilobytes of the device, of the whole wallet, and of what comes with the first group, with Brotli.
 fn sizes(page: &Path) -> Result<[u64; 3]> {
     let [mut core, mut all, mut groups] = [0; 3];
     let mut folders = vec![page.to_owned()];
@@ -114,7 +116,7 @@ fn sizes(page: &Path) -> Result<[u64; 3]> {
                 folders.push(path);
                 continue;
             }
-            if path.extension().is_some_and(|ending| ending == "gz") {
+            if path.extension().is_some_and(|ending| ending == "gz" || ending == "br") {
                 continue;
             }
             let mut packed = Vec::new();
@@ -126,6 +128,21 @@ fn sizes(page: &Path) -> Result<[u64; 3]> {
         }
     }
     Ok([core, all, groups].map(|bytes: u64| bytes.div_ceil(1024)))
+}
+
+/// Kilobytes that a new phone has downloaded when it shows its first screen, without HTTP headers.
+fn first_load_kb(window: &Window<'_>) -> Result<u64> {
+    // The worker's downloads are missing from the page's timeline, so they are added by name.
+    let script = r#"return (async () => {
+        const worker = await (await fetch('/page/worker.js')).text();
+        const files = ['/page/hundi.wasm', ...worker.match(/(?<=from ")[^"]+/g)];
+        const loaded = [...performance.getEntriesByType('resource')].map((it) => new URL(it.name).pathname);
+        const all = new Set(['/', '/page/worker.js', ...files, ...loaded.filter((it) => it.startsWith('/page/'))]);
+        let bytes = 0;
+        for (const file of all) bytes += Number((await fetch(file, { method: 'HEAD', cache: 'no-store' })).headers.get('content-length'));
+        return bytes / 1024;
+    })()"#;
+    number(&window.run(script)?)
 }
 
 fn number(said: &Value) -> Result<u64> {

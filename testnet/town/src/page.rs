@@ -16,7 +16,7 @@ use std::process::{Command, Stdio};
 /// What browsers run.
 pub const TARGET: &str = "wasm32-unknown-unknown";
 /// Files that are shorter gain nothing.
-const PACKED_BYTES_MIN: usize = 1024;
+const PACKED_BYTES_MIN: usize = 256;
 
 /// What a phone has besides, and instead, of the wallet's files.
 static OWN: Page = Page(include_dir!("$CARGO_MANIFEST_DIR/../../node/browser/page"));
@@ -26,6 +26,18 @@ const MODULES: [(&str, &str); 2] =
 /// Automerge asks for randomness, of which a browser gives a module none: node/groups/src/exports.rs answers.
 const RANDOMNESS: &str =
     r#"target.wasm32-unknown-unknown.rustflags=['--cfg', 'getrandom_backend="custom"']"#;
+
+/// LLVM options that make the compressed engine about a tenth smaller: calls compress better than
+/// inlined copies and functions. Scaling all inlining costs weakens the fixed bonus for a function's
+/// last call site.
+const SIZE_OPTIONS: [(&str, u32); 6] = [
+    ("max-store-memcpy", 1),
+    ("max-store-memmove", 1),
+    ("max-store-memset", 1),
+    ("inline-instr-cost", 500),
+    ("inline-call-penalty", 2_500),
+    ("inline-threshold", 500),
+];
 
 /// Makes the page in `dir`, or brings it up to date. Cargo compiles in a folder of its own, so that nobody waits for it.
 ///
@@ -101,6 +113,15 @@ fn write(path: &Path, bytes: &[u8], level: Compression) -> Result<()> {
     fs::write(&packed, packer.finish()?).with_context(failed)
 }
 
+/// Returns the [`SIZE_OPTIONS`] that this compiler knows, since they are not a stable interface.
+fn size_options() -> impl Iterator<Item = String> {
+    let help = Command::new("rustc").arg("-Cllvm-args=--help-hidden").output();
+    let help = help.map(|it| String::from_utf8_lossy(&it.stdout).into_owned()).unwrap_or_default();
+    let known =
+        SIZE_OPTIONS.into_iter().filter(move |(name, _)| help.contains(&format!("--{name}=")));
+    known.map(|(name, value)| format!("-Cllvm-args=--{name}={value}"))
+}
+
 fn compile(package: &str, profile: &str, target: &Path) -> Result<PathBuf> {
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let mut command = Command::new(&cargo);
@@ -112,6 +133,9 @@ fn compile(package: &str, profile: &str, target: &Path) -> Result<PathBuf> {
     command.arg("--target-dir").arg(target);
     // The linker leaves room in every address otherwise.
     command.args(["--crate-type", "cdylib", "--", "-Clink-arg=--compress-relocations"]);
+    if (package, profile) == ("hundi-browser", "page") {
+        command.args(size_options());
+    }
     command.stdin(Stdio::null()).stdout(Stdio::null());
     let status = command.status().with_context(|| format!("cannot start {}", cargo.display()))?;
     if !status.success() {
