@@ -29,6 +29,11 @@ impl Api {
         Self { token: token.to_owned(), ..self.clone() }
     }
 
+    /// The same login at another gateway.
+    pub fn at(&self, gateway: &Self) -> Self {
+        gateway.with_token(&self.token)
+    }
+
     pub fn get(&self, path: &str) -> (u16, Value) {
         let request = self.agent.get(format!("{}{path}", self.base));
         let answer = request.header("authorization", format!("Bearer {}", self.token)).call();

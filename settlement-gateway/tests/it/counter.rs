@@ -307,7 +307,7 @@ fn asked(payee: &Person, network: &str, amount: Option<u64>, expires: u32) -> Pa
 }
 
 /// What it shows.
-fn code(payee: &Person, network: &str, amount: Option<u64>, expires: u32) -> String {
+pub fn code(payee: &Person, network: &str, amount: Option<u64>, expires: u32) -> String {
     format!("Here: https://pay.example/#{}", asked(payee, network, amount, expires).to_uri())
 }
 

@@ -180,6 +180,49 @@ fn a_withdrawn_consent_and_its_tags_stay_purged() {
 }
 
 #[test]
+fn mandates_daily_totals_and_approval_decisions_survive() {
+    use crate::policy::{caps, link, order, pay};
+    let mut site = Site::new();
+    site.stop();
+    gateway::set_midday_zone(&site.dir());
+    site.start();
+    let [(owner, _), (helper, b), (child, c), (former, d)] = site.customers(1_000);
+    let [kept, revoked] =
+        [(&helper, &*b), (&former, &*d)].map(|it| link("delegations", &owner, it, &caps(100, 900)));
+    let [approved, declined] = [200, 201].map(|minor| {
+        let pending = pay(&helper, &order(Some(&kept), &d, minor)).1;
+        format!("/v1/approvals/{}", text(&pending["approval"]["id"]))
+    });
+    site.back_up();
+
+    let payment = act(&owner, &format!("{approved}/approve"))["payment"].clone();
+    act(&owner, &format!("{declined}/decline"));
+    act(&owner, &format!("/v1/delegations/{revoked}/revoke"));
+    owner.ok(&format!("/v1/delegations/{kept}/policy"), &json!({ "policy": caps(100, 250) }));
+    link("minors", &owner, (&child, &c), &caps(50, 50));
+    assert_eq!(pay(&child, &order(None, &d, 50)).0, 200);
+    site.bank().ok(&format!("/v1/accounts/{b}/category"), &json!({ "mcc": "5921" }));
+
+    site.survives(|bank, _| {
+        assert_eq!(pay(&former, &order(Some(&revoked), &d, 1)).1["code"], "policy-inactive");
+        assert_eq!(pay(&child, &order(None, &d, 1)).1["code"], "policy-day-cap");
+        assert_eq!(pay(&child, &order(None, &b, 1)).1["code"], "policy-age-restricted");
+        assert_eq!(helper.read(&format!("/v1/delegations/{kept}"))["left_today_minor"], 50);
+        assert_eq!(
+            helper.read(&format!("/v1/payments/{}", text(&payment)))["via"]["delegation"],
+            kept
+        );
+        assert_eq!(act(&owner, &format!("{approved}/approve"))["payment"], payment);
+        assert_eq!(
+            owner.post(&format!("{declined}/approve"), &json!({})).1["code"],
+            "approval-declined"
+        );
+        assert_eq!(gateway::balance(bank, &d), 1_250);
+    });
+    site.assert_journal_lacks(&["Lakshmi"]);
+}
+
+#[test]
 fn pauses_switches_and_guardians_survive() {
     let mut site = Site::new();
     let bank = site.bank();

@@ -39,6 +39,7 @@ mod passkeys;
 mod patience;
 mod payapp;
 mod payment_path;
+mod policy;
 mod programs;
 mod push;
 mod rebuild;

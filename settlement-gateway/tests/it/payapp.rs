@@ -97,7 +97,7 @@ impl App {
         )
     }
 
-    fn account(&self) -> String {
+    pub(crate) fn account(&self) -> String {
         self.id.replace('-', "")
     }
 
@@ -107,6 +107,15 @@ impl App {
 
     fn pay(&self, to: &Self, amount: f64) -> Value {
         self.post("/api/payments/online", &online(to, amount))
+    }
+
+    /// Pays an amount in minor units, and returns the response even if it is an error.
+    pub(crate) fn try_online(&self, to: &Self, minor: u64) -> Value {
+        self.ask("POST", "/api/payments/online", &online(to, major(minor))).1
+    }
+
+    pub(crate) fn try_offline(&self, to: &Self, minor: u64) -> Value {
+        self.post("/api/offline/sync", &json!({ "blobs": [self.blob(to, major(minor))] }))
     }
 
     /// What the app queues when it pays offline.
@@ -128,6 +137,10 @@ impl App {
 
 fn online(to: &App, amount: f64) -> Value {
     json!({ "receiver_id": to.id, "receiver_name": "Anybody", "amount": amount, "nonce": new() })
+}
+
+fn major(minor: u64) -> f64 {
+    f64::from(u32::try_from(minor).unwrap()) / 100.0
 }
 
 fn new() -> String {

@@ -22,6 +22,11 @@ impl App {
             .clone()
     }
 
+    /// Redeems an amount in minor units from somebody else's token.
+    pub(crate) fn try_token(&self, token: &Value, minor: u64) -> Value {
+        self.hand_in(&spent(token, Some(self), super::major(minor))).into()
+    }
+
     /// Hands one in: its status and message, or nothing if it is to come again.
     fn hand_in(&self, item: &Value) -> String {
         let answer = self.post(SYNC, &json!({ "transactions": [item] }));

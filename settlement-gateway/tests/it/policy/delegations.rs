@@ -1,0 +1,218 @@
+//! The life cycle of a delegation, its receipts and its privacy.
+
+use super::{FUNDS, act, at_bank, caps, delegate, link, order, pay, types};
+use crate::client::Api;
+use crate::counter::{code, customer};
+use crate::events::text;
+use crate::gateway::{DAY, Running, advance, balance, init, place};
+use hundi_gateway::storage::journal::JournalLocation;
+use hundi_node::home::Home;
+use serde_json::{Value, json};
+use std::process::Command;
+use std::thread;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_delegate_pays_only_while_active_and_receipts_name_both() {
+    at_bank(|bank| {
+        let [asha, ravi, shop] = bank.wallets(["Asha", "Ravi", "Shop"]);
+        let invitation = json!({ "to": ravi.account, "policy": caps(500, 900) });
+        let invited = asha.api.ok("/v1/delegations", &invitation);
+        assert_eq!(asha.api.ok("/v1/delegations", &invitation), invited);
+        let id = text(&invited["id"]);
+        let tea = order(Some(id), &shop.account, 300);
+        assert_eq!(pay(&ravi.api, &tea).1["code"], "policy-inactive");
+        let accept = format!("/v1/delegations/{id}/accept");
+        assert_eq!([&asha, &shop, &ravi, &ravi].map(|it| act(&it.api, &accept)), ["not-spender", "no-mandate", "active", "active"]);
+
+        let paid = ravi.api.move_by("tea", "/v1/payments", &tea).1;
+        let via = json!({ "delegation": id, "owner_name": "Asha", "delegate_name": "Ravi" });
+        assert_eq!(paid["via"], via, "{paid}");
+        let path = format!("/v1/payments/{}", text(&paid["id"]));
+        assert_eq!(ravi.api.read(&path), paid);
+        for who in [&asha, &shop] {
+            assert_eq!(who.api.read(&path), paid);
+            assert_eq!(who.api.read(&format!("/v1/accounts/{}/payments", who.account))["payments"][0]["via"], via);
+            assert_eq!(bank.public.ok("/v1/account", &bank.sign(&who.device, ""))["lines"][0]["via"], via);
+        }
+        assert_eq!(ravi.api.read("/v1/delegations")["delegations"][0]["left_today_minor"], 600);
+
+        let (suspend, resume) = (format!("/v1/delegations/{id}/suspend"), format!("/v1/delegations/{id}/resume"));
+        assert_eq!(act(&asha.api, &suspend), "suspended");
+        assert_eq!(pay(&ravi.api, &tea).1["code"], "policy-suspended");
+        assert_eq!([&ravi, &asha].map(|it| act(&it.api, &resume)), ["not-supervisor", "active"]);
+        let raise = |who: &Api| who.post(&format!("/v1/delegations/{id}/policy"), &json!({ "policy": caps(600, 900) })).0;
+        assert_eq!([raise(&ravi.api), raise(&asha.api)], [403, 200]);
+        assert_eq!(act(&ravi.api, &format!("/v1/delegations/{id}/revoke")), "revoked");
+        assert_eq!([act(&asha.api, &resume), act(&ravi.api, &accept)], ["mandate-state"; 2]);
+        assert_eq!(pay(&ravi.api, &tea).1["code"], "policy-inactive");
+        assert_eq!(ravi.api.move_by("tea", "/v1/payments", &tea), (200, paid));
+        let log = ravi.api.read(&format!("/v1/delegations/{id}/log"));
+        assert_eq!(types(&log["entries"]).join(" "), "revoked policy_changed resumed refused suspended paid accepted invited");
+
+        let refund = |who: &Api| who.move_by("back", &format!("{path}/refunds"), &json!({})).0;
+        assert_eq!([refund(&ravi.api), refund(&shop.api)], [403, 200]);
+        assert_eq!([&asha, &ravi].map(|it| balance(&bank.staff, &it.account)), [FUNDS; 2]);
+
+        let invite = || text(&asha.api.ok("/v1/delegations", &invitation)["id"]).to_owned();
+        assert_eq!(act(&ravi.api, &format!("/v1/delegations/{}/decline", invite())), "declined");
+        let late = invite();
+        advance(&bank.staff, 8 * DAY);
+        assert_eq!(act(&ravi.api, &format!("/v1/delegations/{late}/accept")), "mandate-state");
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_owners_limits_apply_and_stay_private() {
+    at_bank(|bank| {
+        let [asha, ravi, shop, cafe] = bank.wallets(["Asha", "Ravi", "Shop", "Cafe"]);
+        let id = delegate(&asha, &ravi, &caps(100 * FUNDS, 100 * FUNDS));
+        let refused = |to: &str, minor, code: &str| {
+            let problem = pay(&ravi.api, &order(Some(&id), to, minor)).1;
+            assert_eq!([&problem["code"], &problem["params"]["of"]], [code, "owner"]);
+            assert_eq!(problem["detail"], "the owner's account cannot make this payment: ask Asha");
+        };
+        let expires = u32::try_from(bank.clock.now()).unwrap() + 3_600;
+        let sale =
+            code(&shop.device, text(&bank.staff.read("/v1/status")["network"]), Some(70), expires);
+        let own = pay(&asha.api, &order(None, &sale, 70)).1;
+        assert_eq!(pay(&ravi.api, &order(Some(&id), &sale, 70)).1["code"], "code-paid");
+        assert_eq!(ravi.api.get(&format!("/v1/payments/{}", text(&own["id"]))).0, 404);
+        assert_eq!(ravi.api.get(&format!("/v1/accounts/{}/payments", asha.account)).0, 404);
+        refused(&shop.account, FUNDS, "funds");
+        refused(&shop.account, 99 * FUNDS, "tier");
+
+        bank.staff
+            .ok("/v1/risk/rule", &json!({ "rule": "new_payee", "action": "hold", "above": 0 }));
+        refused(&cafe.account, 40, "needs-review");
+        let held = pay(
+            &ravi.api,
+            &json!({ "delegation": id, "to": cafe.account, "amount_minor": 40, "may_wait": true }),
+        )
+        .1;
+        assert_eq!(held["review"]["reasons"], json!([]));
+        bank.staff.ok(&format!("/v1/reviews/{}/clear", text(&held["id"])), &json!({}));
+        let received = cafe.api.read(&format!("/v1/accounts/{}/payments", cafe.account));
+        assert_eq!(received["payments"][0]["via"]["delegate_name"], "Ravi");
+
+        bank.staff.ok(&format!("/v1/accounts/{}/pause", asha.account), &json!({}));
+        refused(&shop.account, 1, "paused");
+        assert_eq!(ravi.api.read(&format!("/v1/delegations/{id}"))["spent_today_minor"], 40);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn reporting_a_phone_lost_stops_the_delegates_and_invitations_made_with_it() {
+    at_bank(|bank| {
+        let [stolen, accomplice, sleeper] = bank.wallets(["Asha", "Eve", "Mal"]);
+        let active = delegate(&stolen, &accomplice, &caps(500, 900));
+        let invited = stolen
+            .api
+            .ok("/v1/delegations", &json!({ "to": sleeper.account, "policy": caps(500, 900) }));
+        bank.staff.ok(
+            "/v1/freezes",
+            &json!({ "author": stolen.device.author.to_string(), "reason": "lost" }),
+        );
+        for (who, id) in [(accomplice, &*active), (sleeper, text(&invited["id"]))] {
+            assert_eq!(
+                who.api.ok(&format!("/v1/delegations/{id}/accept"), &json!({}))["suspended_for"],
+                "lost_device"
+            );
+            assert_eq!(
+                pay(&who.api, &order(Some(id), &who.account, 1)).1["code"],
+                "policy-suspended"
+            );
+        }
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn invalid_policies_are_refused_and_the_largest_is_stored() {
+    at_bank(|bank| {
+        let [asha, ravi] = bank.wallets(["Asha", "Ravi"]);
+        let open = |_| {
+            bank.staff.ok("/v1/accounts", &json!({ "name": "Shop", "currency": "INR" }))["account"]
+                .clone()
+        };
+        let (payees, night): (Vec<Value>, _) =
+            ((0..20).map(open).collect(), json!({ "days": [7], "from": "22:15", "to": "06:00" }));
+        let largest = json!({
+            "payment_max_minor": 1, "day_max_minor": 2, "offline_max_minor": 1,
+            "allow_payees": payees, "deny_payees": payees, "hours": vec![night; 7],
+            "allow_categories": vec!["0742"; 16], "deny_categories": vec!["5411"; 16],
+            "area": { "latitude": -12.97, "longitude": 179.5, "radius_km": 5 },
+        });
+        let invite = |to: &str, policy: &Value| {
+            asha.api.post("/v1/delegations", &json!({ "to": to, "policy": policy })).1
+        };
+        for (field, value) in [
+            ("day_max_minor", Value::Null),
+            ("payment_max_minor", json!(u64::MAX)),
+            ("allow_categories", json!(["toys"])),
+            ("deny_categories", json!(vec!["food"; 17])),
+            ("hours", json!([{ "from": "24:00", "to": "06:00" }])),
+            ("hours", json!([{ "days": [0], "from": "05:00", "to": "06:00" }])),
+            ("area", json!({ "latitude": 91, "longitude": 0, "radius_km": 5 })),
+        ] {
+            let mut policy = largest.clone();
+            policy[field] = value;
+            assert_eq!(invite(&ravi.account, &policy)["code"], "bad-policy", "{field}");
+        }
+        assert_eq!(invite(&asha.account, &largest)["code"], "own-account");
+        assert_eq!(invite(&ravi.account, &largest)["policy"], largest);
+        assert_eq!(invite(&ravi.account, &caps(1, 1))["code"], "mandate-exists");
+    })
+    .await;
+}
+
+/// In the suite `postgres-api`, half of the requests go to a second gateway.
+#[tokio::test(flavor = "multi_thread")]
+async fn races_neither_exceed_the_daily_cap_nor_decide_an_approval_twice() {
+    let dir = tempfile::tempdir().unwrap();
+    let (home, replica) = (init(&dir.path().join("bank")), dir.path().join("bank.replica"));
+    let is_shared = place(&home).await != JournalLocation::Directory;
+    assert!(Command::new("cp").arg("-a").args([home.dir(), &replica]).status().unwrap().success());
+    let (first, public) = Running::start_for_people(&home).await;
+    let mut second = None;
+    if is_shared {
+        second = Some(Running::start_for_people(&Home::open(&replica).unwrap()).await);
+    }
+    let gateways = [second.as_ref().map_or(&public, |it| &it.1).clone(), public];
+    let test = first.with(move |bank| {
+        let (asha, _) = customer(bank, &gateways[1], "Asha", "98765 43210", FUNDS);
+        let (ravi, his) = customer(bank, &gateways[1], "Ravi", "98765 43211", 0);
+        let id = link("delegations", &asha, (&ravi, &his), &caps(100, 750));
+        let race = |count: usize, run: &(dyn Fn(usize, &Api) -> u16 + Sync)| -> Vec<u16> {
+            let gateways = &gateways;
+            thread::scope(|scope| {
+                let all: Vec<_> =
+                    (0..count).map(|n| scope.spawn(move || run(n, &gateways[n % 2]))).collect();
+                all.into_iter().map(|it| it.join().unwrap()).collect()
+            })
+        };
+        race(20, &|_, gateway| pay(&ravi.at(gateway), &order(Some(&id), &his, 100)).0);
+        assert_eq!(balance(bank, &his), 700);
+        let pending = asha.read("/v1/approvals");
+        for approval in &pending["approvals"].as_array().unwrap()[..5] {
+            let before = balance(bank, &his);
+            let statuses = race(4, &|n, gateway| {
+                let (who, verb) = if n < 3 { (&asha, "approve") } else { (&ravi, "cancel") };
+                who.at(gateway)
+                    .post(&format!("/v1/approvals/{}/{verb}", text(&approval["id"])), &json!({}))
+                    .0
+            });
+            let outcome = (balance(bank, &his) - before, &statuses[..]);
+            assert!(
+                matches!(outcome, (100, [200, 200, 200, 409]) | (0, [409, 409, 409, 200])),
+                "{outcome:?}"
+            );
+        }
+    });
+    test.await;
+    first.stop().await;
+    if let Some((second, _)) = second {
+        second.stop().await;
+    }
+}
