@@ -8,6 +8,7 @@ import { isPayment as isPaymentCode } from "/page/codes.js";
 import { useBank } from "/page/credited.js";
 import { Detail, Refund } from "/page/detail.js";
 import { ask, brought, enter, onNews, phone, table, watch } from "/page/device.js";
+import { useFamily } from "/page/family.js";
 import { tendGroups } from "/page/groups.js";
 import { Home } from "/page/home.js";
 import { Again, Digits, Join, Newcomer, Unusable } from "/page/join.js";
@@ -72,6 +73,7 @@ function Wallet() {
   const [, redraw] = useState(0);
   const [at, setAt] = useState(beginning);
   const bank = useBank(known ?? {}, AWAITING.includes(at.screen));
+  const family = useFamily(bank.account);
   const go = useCallback((screen, parts = {}) => {
     // The phone's own "back" leads to the first screen, and not out of the wallet.
     if ((screen !== "Home" || parts.keypad) && !history.state) history.pushState("inside", "");
@@ -151,7 +153,7 @@ function Wallet() {
   const later = () => { setPutOff(true); go("Home"); };
   // The first screen keeps what is typed; all others begin anew with each visit.
   const key = at.screen === "Home" ? language : `${language} ${at.visit}`;
-  const all = { ...bank, ...known, ...news, ...at, route: at, list, claims, isAway, isNear: known.own?.boxes.length > 0, go, look, later };
+  const all = { ...bank, ...known, ...news, ...at, route: at, list, family, claims, isAway, isNear: known.own?.boxes.length > 0, go, look, later };
   return html`<${Toast} arrived=${Screen !== Home && !news.arrived?.stays && news.arrived} /><${Screen} key=${key} ...${all} />
     ${platform.Overlay && html`<${platform.Overlay} key="overlay" ...${all} />`}`;
 }

@@ -2,7 +2,7 @@
 
 import { html, useEffect, useRef, useState } from "/page/vendor/preact.js";
 import { Icon, Marks, Seal, Small, Sum, Yet } from "/page/parts.js";
-import { called, isPayment, latest, spoken, sureness, why } from "/page/payment.js";
+import { called, isPayment, latest, paidVia, spoken, sureness, why } from "/page/payment.js";
 import { end, openSale, pays, takeBack } from "/page/sale.js";
 import { announce, speakAloud } from "/page/sound.js";
 import { clock, money, say } from "/page/words.js";
@@ -52,7 +52,7 @@ const together = (all) => ({ ...all[0], id: undefined, ref: `many-${idOf(all[0])
   amount_minor: all.reduce((sum, it) => sum + it.amount_minor, 0) });
 
 const sumOf = (payment) => money(payment.amount_minor, payment.currency);
-const who = (payment) => payment.who ?? say("from", { name: called(payment) }) + (payment.kind === "refund" ? ` · ${say("refund")}` : "");
+const who = (payment) => payment.who || paidVia(payment) || say("from", { name: called(payment) }) + (payment.kind === "refund" ? ` · ${say("refund")}` : "");
 
 /**
  * `arrived` is the payment that is being told, one at a time. That of a sale is `received`: it leads to the keypad, and `stays` there

@@ -7,7 +7,7 @@ import { billOf } from "/page/groups.js";
 import { unlock } from "/page/lock.js";
 import { atCounter } from "/page/online.js";
 import { Bar, Dock, Gap, Icon, Marks, Small, Sum, Yet } from "/page/parts.js";
-import { called, latest, sureness, waitsForPayee, why } from "/page/payment.js";
+import { called, latest, paidVia, sureness, waitsForPayee, why } from "/page/payment.js";
 import { useShare } from "/page/picture.js";
 import { platform } from "/page/platform.js";
 import { payFromPurse } from "/page/purse.js";
@@ -61,7 +61,7 @@ export function Detail({ payment: before, list, own, balance, isAway, isNear, is
   if (isFresh && sure && direction === "out" && kind === "payment") return html`<${Paid} payment=${payment} own=${own} balance=${balance} go=${go}>${receipt}${code}</${Paid}>`;
   const canReturn = direction === "in" && kind === "payment" && sure && returned < minor && !payment.hold && !payment.voucher && (id || payment.ref?.length === OF_COUNTER);
   return html`<section class="screen"><${Bar} title=${time}><button class="text" onClick=${() => go("History")}>${say("history")}</button></${Bar}>
-    <${Slip} name=${say(direction === "in" ? "from" : "to", { name: called(payment) })} seal=${called(payment)}>
+    <${Slip} name=${say(direction === "in" ? "from" : "to", { name: called(payment) })} seal=${called(payment)} about=${paidVia(payment)}>
       <div role="status" class="lines">${(ended || disputed) && html`<${Yet}>${sureness(payment).marks} ${ended ? text : say("under-review")}</${Yet}>`}
         <${Sum} minor=${minor} currency=${currency} kind=${ended ? "gone" : ""} /><p>${kind === "refund" ? say("refund") : payment.memo}</p>
         ${!ended && html`<p>${!disputed && html`<${Marks} payment=${payment} /> `}${text} ${!id && sure && direction === "out" && kind === "payment" && say("paid-online")}</p>`}

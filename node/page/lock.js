@@ -3,6 +3,8 @@
 
 import { html, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
+import { family } from "/page/family.js";
+import { lazyScreen, loadFeature } from "/page/lazy.js";
 import { Back, Bar, Dock } from "/page/parts.js";
 import { platform } from "/page/platform.js";
 import { money, readSum, say, sign } from "/page/words.js";
@@ -12,10 +14,11 @@ const KEPT = "lock";
 const [FLAGS_AT, VERIFIED] = [32, 4];
 
 const kept = () => JSON.parse(localStorage.getItem(KEPT) ?? "null");
+export { kept as ownLock, make as makePasskey };
 const random = (length) => crypto.getRandomValues(new Uint8Array(length));
 
 /** Without a sum it is about what can pay any: the bank's counter, and the lock itself. */
-export const isLocked = (minor = Infinity) => kept() !== null && minor > kept().above;
+export const isLocked = (minor = Infinity) => Boolean(family().lock_required) || (kept() !== null && minor > kept().above);
 
 // The bank's counter pays any sum: with a lock its login ends when somebody comes back to the wallet.
 const leaveCounter = () => isLocked() && localStorage.removeItem("counter.token");
@@ -25,8 +28,16 @@ addEventListener("pageshow", leaveCounter);
 /** Returns when the sum may be paid. */
 export async function unlock(minor) {
   if (!isLocked(minor)) return;
-  if (platform.lock) return platform.lock.verify("pay");
-  const allowCredentials = [{ type: "public-key", id: new Uint8Array(kept().id), transports: ["internal"] }];
+  if (family().lock_required) {
+    const feature = await loadFeature("family").catch(() => Promise.reject(new Error(say("feature-missing-why"))));
+    return feature.unlockMinor(minor);
+  }
+  return platform.lock ? platform.lock.verify("pay") : verifyPasskey(kept().id);
+}
+
+/** Rejects unless this passkey verifies its owner. */
+export async function verifyPasskey(id) {
+  const allowCredentials = [{ type: "public-key", id: new Uint8Array(id), transports: ["internal"] }];
   const shown = await navigator.credentials.get({ publicKey: { challenge: random(32), allowCredentials, userVerification: "required" } }).catch(() => null);
   if (!(shown && new Uint8Array(shown.response.authenticatorData)[FLAGS_AT] & VERIFIED)) throw new Error(say("lock-closed"));
 }
@@ -45,7 +56,10 @@ async function make(name) {
   return [...new Uint8Array(made.rawId)];
 }
 
-export function Lock({ balance, own, go }) {
+const MinorLock = lazyScreen("family", "MinorLock");
+export const Lock = (props) => html`<${family().lock_required ? MinorLock : OwnLock} ...${props} />`;
+
+function OwnLock({ balance, own, go }) {
   const { currency } = balance;
   const [text, setText] = useState("");
   const [problem, setProblem] = useState("");

@@ -4,6 +4,7 @@ import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { lazyPart } from "/page/lazy.js";
 import { Problem } from "/page/codes.js";
 import { ask } from "/page/device.js";
+import { lazyScreen } from "/page/lazy.js";
 import { sendOnce } from "/page/once.js";
 import { Back, Bar, Dock, Sum, Yet } from "/page/parts.js";
 import { called } from "/page/payment.js";
@@ -13,6 +14,7 @@ import { Paid, Sealed, Slip } from "/page/slip.js";
 import { clock, day, has, say } from "/page/words.js";
 
 const KEPT = "online";
+const FamilyOutcome = lazyScreen("family", "Outcome");
 
 const LogIn = lazyPart("/page/account.js", "LogIn");
 
@@ -90,10 +92,12 @@ async function send(payment) {
     keep(undefined);
     return { wrong: refused.message };
   }
-  if (refused) return isClear ? { wrong: why(refused), canWait: refused.code === "needs-review" } : {};
-  keep(undefined);
+  if (refused) return isClear ? { wrong: why(refused), code: refused.code, canWait: refused.code === "needs-review" } : {};
+  // A payment that waits for approval stays unanswered, so that it survives closing the wallet.
+  keep(done.approval && { ...(kept ?? payment), approval: done.approval });
+  if (done.approval) return done;
   const waits = done.review?.state === "held" && { review: "held", held_until: done.review.until };
-  return { paid: { ...payment, ...waits, order: undefined, ref: done.id, name: done.to_name, time: done.at, state: payment.hold || waits ? "held" : "settled" } };
+  return { paid: { ...payment, ...waits, order: undefined, approval: undefined, via: done.via, ref: done.id, name: done.to_name, time: done.at, state: payment.hold || waits ? "held" : "settled" } };
 }
 
 /** Sends one such payment, for the first time or once more. */
@@ -113,6 +117,9 @@ export function Online({ payment, credits, own, balance, go, settle, answered })
   useEffect(() => { if (isHeld) go("Detail", { payment: paid, isFresh: true }); }, [Boolean(paid)]);
   if (paid && !isHeld) return html`<${Paid} payment=${paid} own=${own} balance=${balance} more=${say("paid-online")} go=${go}><${ReceiptLink} payment=${paid} own=${own} go=${go} /></${Paid}>`;
   if (isBusy || paid) return html`<${Sealed} payment=${payment} mine=${balance.name} />`;
+  if (state.approval || /^policy-|approval/.test(state.code) || (state.code && payment.order.delegation && !canWait)) {
+    return html`<${FamilyOutcome} ...${state} payment=${payment} wrong=${wrong} retry=${pay} route=${{ screen: "Home" }} go=${go} />`;
+  }
   return html`<section class="screen"><${Bar} title="${day(payment.time)}, ${clock(payment.time)}" />
     <${Slip} name=${called(payment)}><div class="lines" role="status"><${Yet}>${wrong ? `✕ ${say("nothing")}` : `◔ ${say("no-answer")}`}</${Yet}>
       <${Sum} minor=${payment.amount_minor} currency=${payment.currency} kind=${wrong ? "gone" : ""} /><p>${payment.memo}</p>${!wrong && html`<p class="soft">${say("no-answer-why")}</p>`}</div>

@@ -1,7 +1,7 @@
 // What many screens have.
 
 import { html } from "/page/vendor/preact.js";
-import { called, sureness } from "/page/payment.js";
+import { called, paidVia, sureness } from "/page/payment.js";
 import { clock, money, say, shortDay } from "/page/words.js";
 
 const ICONS = {
@@ -74,7 +74,7 @@ export function Row({ payment, go, isDated }) {
   const what = kind === "refund" ? say("refund") : returned > 0 ? `${say("refund")}: ${money(returned, currency)}` : memo;
   return html`<button class="entry" onClick=${() => (payment.claim ? go("Taken", { id: payment.claim }) : go("Detail", { payment }))}><b class="initial" aria-hidden="true">${initial(called(payment))}</b>
     <span class="who">${called(payment)}</span><b class="much ${isGone ? "gone" : ""}">${direction === "in" ? "+" : "−"} ${money(minor, currency)}</b>
-    <span class="who soft small">${[isDated ? shortDay(time) : clock(time), what].filter(Boolean).join(" · ")}</span><${Marks} payment=${payment} /></button>`;
+    <span class="who soft small">${[isDated ? shortDay(time) : clock(time), paidVia(payment), what].filter(Boolean).join(" · ")}</span><${Marks} payment=${payment} /></button>`;
 }
 
 /** Something to read and, where that helps, a command to type. */

@@ -4,6 +4,7 @@ import { html, useEffect, useRef, useState } from "/page/vendor/preact.js";
 import { isVoucher } from "/page/claims.js";
 import { Problem, Scanner, isPayment } from "/page/codes.js";
 import { ask } from "/page/device.js";
+import { family, familyFeature } from "/page/family.js";
 import { billOf, isInvitation } from "/page/groups.js";
 import { isLogin } from "/page/laptop.js";
 import { isLocked, unlock } from "/page/lock.js";
@@ -89,6 +90,7 @@ export const Missed = ({ text, why, button, open, another, go }) => html`<sectio
 function whyNot({ own, balance, asked, minor, most, account }) {
   const sum = (minor) => ({ sum: money(minor, asked.currency) });
   if (most === 0 && balance.expiry && balance.payments_left === 0) return say("refused-unsettled");
+  if (most === 0 && family().lock_required && !own.frozen) return say("minor-needs-network");
   if (most === 0) return say(own?.digits ? "digits-first" : own?.frozen || balance.barred ? "stopped-why" : "no-limit-why");
   if (minor <= most) return "";
   if (own && !account && most === balance.can_pay_in_parts_minor) return say("needs-network", sum(most));
@@ -118,7 +120,9 @@ export function Confirm({ own, uri, asked, balance, payments, credits, account: 
   const most = asked.takes_parts ? balance.can_pay_in_parts_minor : once;
   // More than one promise can be is paid by the account while the bank answers, else in parts.
   // An older wallet cannot verify the bank's receipt offline, so it is paid in parts whenever the limit allows.
-  const isAbove = minor > (readsReceipts(uri) ? once : Math.max(once, most)) && own?.online && !own.digits && !own.frozen && !balance.barred && !isOver && !asked.is_own && !paid;
+  // A minor pays online whenever possible, because only the bank can check all of the guardian's rules.
+  const isMinor = family().lock_required;
+  const isAbove = minor > (isMinor ? 0 : readsReceipts(uri) ? once : Math.max(once, most)) && own?.online && !own.digits && !own.frozen && !balance.barred && !isOver && !asked.is_own && !paid;
   const fresh = useAccount(Boolean(isAbove));
   const account = fresh === undefined ? known : fresh;
   const canOnline = isAbove && account && isOfBank(account, asked.payee);
@@ -152,7 +156,7 @@ export function Confirm({ own, uri, asked, balance, payments, credits, account: 
     if (keeps) keep({ author: asked.payee, name: asked.name ?? (asked.memo || called(asked)), link: uri });
   };
   const isKept = ownName(asked.payee) !== undefined;
-  const isAsking = isAbove && fresh === undefined && !account && minor > most;
+  const isAsking = isAbove && fresh === undefined && !account && (isMinor || minor > most);
   let hint = wrong || (sum.trim() && minor === 0 ? say("type-sum") : !isAsking && whyNot({ own, balance, asked, minor, most, account }));
   if (canOnline && !wrong) hint = !isOnline && hint && say("above-account", { sum: money(spendable(account, balance), currency) });
   // Nothing is known before the sum is: the account may pay it.
@@ -164,6 +168,9 @@ export function Confirm({ own, uri, asked, balance, payments, credits, account: 
   const halves = (balance.grants ?? []).map((it) => it.left_minor);
   const from = halves.findIndex((left) => left >= minor);
   const after = !known && from > 0 && minor <= once && say("left-after", { sum: money(halves.slice(from).reduce((sum, left) => sum + left, 0) - minor, currency) });
+  const payFrom = familyFeature && account && isOfBank(account, asked.payee) && !(wrong || isOver || paid) &&
+    html`<${familyFeature.PayFrom} minor=${minor} currency=${currency} isOnly=${Boolean(hint)} go=${go}
+      draft=${async () => draft(asked, uri, minor, account, isPoster, account.asks_place ? await where() : undefined)} />`;
   const canPay = !hint && !isAsking && minor > 0;
   return html`<section class="screen"><${Bar} title=${say("pay-it")}><${Have} account=${account} balance=${balance} /></${Bar}>
     <${Slip} name=${called(asked)} checked=${asked.name && say("name-checked")}
@@ -173,8 +180,8 @@ export function Confirm({ own, uri, asked, balance, payments, credits, account: 
         : html`<label>${say("how-much", { currency: sign(currency) })}<input class="large" inputmode="decimal" value=${sum} onInput=${(it) => setSum(it.target.value)} /></label>`}
       ${asked.memo && html`<p>${asked.memo}</p>`}
       ${isPoster && !isKept && !isFull() && html`<label class="tick"><input type="checkbox" checked=${keeps} onChange=${(it) => setKeeps(it.target.checked)} />${say("keep")}</label>`}
-      <p class="soft small">${isAsking ? say("joining") : isOnline ? say(readsReceipts(uri) ? "online-why" : "online-older") : canPay && after} ${isOnline && account.asks_place && say("place-why")}</p>
-      <${Problem} text=${problem || hint} />${isOver && html`<${ResetClock} own=${own} look=${look} />`}${!hint && !problem && html`<${Place} />`}</${Slip}>
+      <p class="soft small">${isAsking ? say("joining") : isOnline ? !(isMinor && readsReceipts(uri)) && say(readsReceipts(uri) ? "online-why" : "online-older") : canPay && after} ${isOnline && account.asks_place && say("place-why")}</p>
+      <${Problem} text=${problem || hint} />${isOver && html`<${ResetClock} own=${own} look=${look} />`}${!hint && !problem && html`<${Place} />`}${payFrom}</${Slip}>
     <${Dock}><${Back} go=${go} text=${say("not-now")} />
       ${paid && html`<button class="do" onClick=${() => go("Detail", { payment: paid })}>${say("see-payment")}</button>`}
       ${!paid && !canPay && html`<${Gap} />`}

@@ -27,6 +27,9 @@ export function called({ name, counterparty, payee, kind, hold, review, voucher 
   return ownName(author) ?? (author && shared.has(name) ? `${name} (${author.slice(2, 6)})` : name) ?? `${author.slice(0, 10)}…`;
 }
 
+/** Names owner and delegate, if a delegate made the payment. */
+export const paidVia = ({ via, kind }) => via && kind === "payment" && say("paid-via", via);
+
 /** What is said aloud when money has come. */
 export const spoken = (sum, name) => say(name ? "say-received" : "say-received-alone", { sum, name });
 

@@ -25,6 +25,8 @@ const isEarlier = ({ status, code }) => status === 422 && !code;
  * Recalling pays nobody: only the order does, once.
  */
 export async function payFromPurse(order, send, minor = order.amount_minor) {
+  // A delegate pays with the owner's money.
+  if (order.delegation) return send(order);
   let entries = [];
   for (let tries = 0; ; tries++) {
     try {
@@ -36,6 +38,11 @@ export async function payFromPurse(order, send, minor = order.amount_minor) {
       entries = await (isEarlier(refused) ? byLink : recall)(minor);
     }
   }
+}
+
+/** Recalls from the limit what the account lacks for a payment that the bank will make later, such as on approval. */
+export async function fillAccount(minor) {
+  if ((await recall(minor)).length > 0) await byLink(minor);
 }
 
 /** The entries that bring the account to that sum; none where it has so much, or where this phone has too little. */

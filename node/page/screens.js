@@ -13,7 +13,7 @@ const FEATURES = {
 
   aliases: ["Alias", "Aliases", "ConfirmPayee", "NewAlias", "PayTo", "RotateAlias"],
 
-  family: ["Family"],
+  family: ["Family", "FamilyApprove", "FamilyCode", "FamilyDigest", "FamilyInvite", "FamilyLog", "FamilyMember", "FamilyRules"],
 
   statements: ["Statements", "StatementBusiness", "StatementConsent", "StatementFiles", "StatementSharing"],
 };

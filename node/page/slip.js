@@ -3,7 +3,7 @@
 import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
 import { Bar, Dock, Icon, Seal, Small, Sum } from "/page/parts.js";
-import { called, sureness } from "/page/payment.js";
+import { called, paidVia, sureness } from "/page/payment.js";
 import { useShare } from "/page/picture.js";
 import { announce } from "/page/sound.js";
 import { ago, say, seconds } from "/page/words.js";
@@ -32,7 +32,7 @@ export function Paid({ payment, own, balance, more, go, children }) {
     <header class="bar"><h1 class="clock">${seconds(now / 1000)}</h1><span class="small">${ago(since)}</span></header>
     <div class="middle"><${Seal} kind="live ${payment.state === "settled" ? "solid" : ""}"><${Icon} name="tick" /></${Seal}>
       <div role="status"><${Sum} minor=${payment.amount_minor} currency=${payment.currency} />
-        <p class="name">${say("to", { name: called(payment) })}</p><p><b>${text}</b> ${more ?? say("can-go")}</p></div>
+        <p class="name">${say("to", { name: called(payment) })}</p><p>${paidVia(payment)}</p><p><b>${text}</b> ${more ?? say("can-go")}</p></div>
       <${Problem} text=${problem || ((own?.frozen || balance.barred) && say("stopped"))} /></div>
     <div class="journey"><p aria-hidden="true">${[...marks].map((mark) => html`<i>${mark}</i>`)}</p>
       <p aria-hidden="true">${["step-phone", "step-way", "step-bank"].map((step) => html`<span>${say(step)}</span>`)}</p></div>

@@ -2,6 +2,7 @@
 
 import { html, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
+import { familyFeature } from "/page/family.js";
 import { NOTICES, billOf } from "/page/groups.js";
 import { atCounter, unanswered } from "/page/online.js";
 import { Back, Bar, Dock, Icon, Seal } from "/page/parts.js";
@@ -85,8 +86,9 @@ export function cards({ own, account, balance, payments, claims, credits, reques
     detail(payment);
   };
   return [
+    ...(familyFeature?.urgentCards(own, go) ?? []),
     ...credits.filter(isUnwanted).map(card("was-cancelled", "look", decide, "!")),
-    ...silent.map(card("no-answer-to", "ask-again", (payment) => go("Online", { payment }))),
+    ...silent.filter((it) => !(it.approval && familyFeature)).map(card("no-answer-to", "ask-again", (payment) => go("Online", { payment }))),
     ...payments.filter(waitsForPayee).slice(0, 2).map(card("unanswered", "show-short", detail)),
     ...(urgent ? [urgent] : []).map(card("urgent", "look", detail, "!")),
     ...payments.filter((it) => it.direction === "in" && sureness(it).disputed).slice(0, 1).map(card("disputed", "look", detail, "!")),
@@ -94,6 +96,7 @@ export function cards({ own, account, balance, payments, claims, credits, reques
     ...Object.entries(account?.off ?? {}).filter(([way]) => has(`off-${way}`)).map(([way, notice]) => html`<${Card} key=${way} mark="!" text="${say(`off-${way}`)} ${notice}" />`),
     ...ofVouchers(claims, balance.currency, go),
     ...ofLimit(balance, own),
+    ...(familyFeature?.noticeCards(go) ?? []),
     ...ofGroups(balance.currency, go),
     ...(own ? ofVillage(own, go) : []),
   ];

@@ -54,6 +54,7 @@ function Known({ payment, accounts, deed }) {
   if (deed.done) return html`<${Done} deed=${deed} title=${say("back-done")} how=${say("pay-done-to")} name=${name} minor=${sent} currency=${currency} text=${say("back-done-why")} />`;
   if (deed.isUnclear) return html`<${Unclear} deed=${deed} text=${say("back-unclear")} how=${say("back-to")} name=${name} minor=${sent} currency=${currency} />`;
   return html`<${Screen} title=${say(isReceived ? "received" : "paid")} back="#/moved"><${Deal} how=${say(isReceived ? "from" : "pay-done-to")} name=${name} minor=${amount} currency=${currency} memo=${memo} />
+    ${payment.via && html`<p class="middle">${say("paid-via", payment.via)}</p>`}
     <p class="soft middle">${day(at)}, ${clock(at)}</p>
     ${returned > 0 && html`<p class="soft middle">${say(returned === amount ? "returned-all" : "returned", { sum: money(returned, currency) })}</p>`}
     ${!isReceived && returned === 0 && html`<div class="actions"><${ReceiptCode} id=${payment.id} /></div>`}

@@ -11,7 +11,7 @@ import { language, say } from "/page/words.js";
 export async function verify(purpose) {
   await callHost("unlock", { title: say("lock-title") }).catch(({ code }) => {
     if (code !== "no-lock") throw new Error(say("lock-closed"));
-    if (purpose !== "remove") throw new Error(say(purpose === "set" ? "lock-none" : "lock-gone"));
+    if (purpose !== "remove") throw new Error(say(purpose === "set" ? "lock-none" : "lock-gone"), { cause: code });
   });
 }
 

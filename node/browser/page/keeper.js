@@ -57,11 +57,11 @@ self.addEventListener("fetch", (event) => {
 });
 
 /** What the bank tells a closed wallet, in the words that the page has. */
-async function show({ note: { what, id, at, name, amount_minor: minor, currency, decimals }, language }) {
+async function show({ note: { what, id, at, name, payee, amount_minor: minor, currency, decimals }, language }) {
   const [tag, words] = await caches.match(`/page/words/${language}.json`).then(async (found) => [found ? language : "en", await (found ?? (await caches.match("/page/words/en.json"))).json()]);
   const digits = minor % 10 ** decimals === 0 ? 0 : decimals;
   const sum = new Intl.NumberFormat(`${tag}-IN-u-nu-latn`, { style: "currency", currency, minimumFractionDigits: digits, maximumFractionDigits: digits }).format(minor / 10 ** decimals);
-  const say = (word) => words[word].replace(/\{(\w+)\}/g, (_, part) => ({ sum, name })[part] ?? "");
+  const say = (word, who = name) => words[word].replace(/\{(\w+)\}/g, (_, part) => ({ sum, name: who })[part] ?? "");
   const other = (word) => (name ? say(word) : "");
   const [title, body] = {
     came: () => [say("note-came"), other("from")],
@@ -69,7 +69,7 @@ async function show({ note: { what, id, at, name, amount_minor: minor, currency,
     asked: () => [say("asks"), say("note-open")],
     "refused-in": () => [say("note-refused"), other("from")],
     "refused-out": () => [say("note-refused"), other("to")],
-  }[what]?.() ?? ["hundi", say("note-open")];
+  }[what]?.() ?? [words[`note-${what}`] ? say(`note-${what}`) : "hundi", payee ? say("to", payee) : say("note-open")];
   await self.registration.showNotification(title, { body, tag: id, renotify: true, timestamp: at * 1000, lang: tag, icon: "/page/icon.svg" });
 }
 

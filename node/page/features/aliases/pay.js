@@ -2,6 +2,7 @@
 
 import { html, useEffect, useLayoutEffect, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
+import { familyFeature } from "/page/family.js";
 import { findPayee, useRequest } from "/page/features/aliases/api.js";
 import { Field, FormScreen } from "/page/features/aliases/fields.js";
 import { newKey } from "/page/once.js";
@@ -54,7 +55,7 @@ export function PayTo({ who: initial = "", own, go }) {
 }
 
 /**
- * Returns the typed amount, or the reason why it cannot be paid.
+ * Returns the typed amount, and any reason why it cannot be paid.
  * @param {string} text
  * @param {Payee} payee
  * @param {ScreenProps} wallet
@@ -67,7 +68,7 @@ function checkAmount(text, { account: to, currency }, { account, balance }) {
   if (!text.trim()) return {};
   try {
     const [minor, available] = [readSum(text, currency), spendable(account, balance)];
-    if (minor > available) return { obstacle: say("above-account", { sum: money(available, currency) }) };
+    if (minor > available) return { minor, obstacle: say("above-account", { sum: money(available, currency) }) };
     return minor > 0 ? { minor } : { obstacle: say("type-sum") };
   } catch (error) {
     return { obstacle: /** @type {Error} */ (error).message };
@@ -102,13 +103,16 @@ export function ConfirmPayee({ payee, who, ...wallet }) {
       button=${say("ask-again")} go=${go} open=${() => go("Online", { payment: pending })} another=${() => setPending(undefined)} />`;
   }
   const { minor, obstacle } = checkAmount(amount, payee, wallet);
-  const pay = async () => {
+  const draft = async () => {
     const details = { amount_minor: minor, memo: memo.trim() };
     // Pay the result of the look-up: a typed number or name could belong to somebody else by now.
     const order = { ...details, from: account.account, to: payee.account, place: payee.asks_place ? await where() : undefined };
     const row = { name, currency, time: Math.floor(bankNow(own)), returned_minor: 0, direction: "out", kind: "payment", state: "signed" };
-    go("Online", { payment: { ...details, ...row, key, order } });
+    return { ...details, ...row, key, order };
   };
+  const pay = async () => go("Online", { payment: await draft() });
+  const payFrom = familyFeature && account &&
+    html`<${familyFeature.PayFrom} minor=${minor ?? 0} currency=${currency} isOnly=${Boolean(obstacle)} draft=${draft} go=${go} />`;
   const isNumber = !payee.alias_scope && !/\p{L}/u.test(who);
   const canSave = !payee.is_contact && payee.alias_scope !== "once";
   return html`<section class="screen"><${Bar} title=${say("pay-it")}><${Have} account=${account} balance=${balance} /></${Bar}>
@@ -116,10 +120,10 @@ export function ConfirmPayee({ payee, who, ...wallet }) {
       <${Field} class="large" inputmode="decimal" label=${say("how-much", { currency: sign(currency) })} value=${amount} set=${setAmount} />
       <${Problem} text=${obstacle || problem || saving.problem} />
       <${Field} label=${say("what-for")} maxlength="140" value=${memo} set=${setMemo} />
-      <p class="soft small">${isNumber && say("alias-suggest")} ${payee.asks_place && say("place-why")}</p></${Slip}>
+      <p class="soft small">${isNumber && say("alias-suggest")} ${payee.asks_place && say("place-why")}</p>${payFrom}</${Slip}>
     <div class="links">${canSave && html`<button class="text" disabled=${saving.isBusy || isSaved}
       onClick=${() => saving.run(saveContact(payee), () => setSaved(true))}>${say(isSaved ? "alias-saved" : "keep")}</button>`}</div>
     <${Dock}><${Back} go=${go} text=${say("not-now")} />
-      ${minor ? html`<${Sign} minor=${minor} text=${say("pay-sum", { sum: money(minor, currency) })} pay=${pay} failed=${setProblem} />`
+      ${minor && !obstacle ? html`<${Sign} minor=${minor} text=${say("pay-sum", { sum: money(minor, currency) })} pay=${pay} failed=${setProblem} />`
         : html`<${Gap} />`}</${Dock}></section>`;
 }
