@@ -536,6 +536,7 @@ impl Application {
         intakes.spawn(jobs::write_probe::run(Arc::clone(&shared)));
         intakes.spawn(projection::run(Arc::clone(&shared)));
         intakes.spawn(renewer.run());
+        intakes.spawn(jobs::offline_policies::run(Arc::clone(&shared)));
         if let Some(high_water) = &self.high_water {
             intakes.spawn(replication::run(Arc::clone(&shared), Arc::clone(high_water)));
         }

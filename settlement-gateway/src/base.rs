@@ -4,6 +4,7 @@ pub(crate) mod account_number;
 pub(crate) mod alias_handle;
 pub(crate) mod bounds;
 pub mod clock;
+pub(crate) mod delegate_mark;
 pub(crate) mod drain;
 pub mod format;
 pub(crate) mod merchant_category;

@@ -1,6 +1,7 @@
 //! Background jobs that run beside the HTTP listeners.
 
 pub(crate) mod limit_renewal;
+pub(crate) mod offline_policies;
 pub(crate) mod operations_file;
 pub(crate) mod replication;
 pub(crate) mod web_push;

@@ -3,6 +3,7 @@
 pub(crate) mod health;
 mod host;
 mod log_targets;
+pub(crate) mod mandate_signals;
 mod metrics;
 pub(crate) mod renewal_signals;
 pub mod traces;

@@ -46,6 +46,8 @@ let heard = () => {};
 let news = () => {};
 let next = 0;
 const waiting = new Map();
+/** The workers of delegate keys, by slot. */
+const delegateKeys = new Map();
 
 function start() {
   worker = new Worker(trusted.createScriptURL("/page/worker.js"), { type: "module" });
@@ -75,6 +77,7 @@ function start() {
 /** Whatever was asked is asked again by whoever still wants it. */
 function stop() {
   worker?.postMessage({ end: true });
+  delegateKeys.forEach((key) => key.end());
   worker = null;
   state = { state: "opening" };
   for (const answer of waiting.values()) answer({ refused: { status: 0, detail: "" } });
@@ -156,19 +159,43 @@ export function onNews(told) {
   news = told;
 }
 
-async function send(question) {
+async function send(question, { thread = worker, replies = waiting } = {}) {
   if (!worker) throw new Refused({ status: 0, detail: "" });
   const { answer, refused } = await new Promise((done) => {
     next += 1;
-    waiting.set(next, done);
-    worker.postMessage({ id: next, ...question });
+    replies.set(next, done);
+    thread.postMessage({ id: next, ...question });
   });
   if (refused) throw new Refused(refused);
   return answer;
 }
 
+/** Starts the worker of a delegate key. If it ends or fails, its open requests fail and the next one starts another. */
+function startKey(slot) {
+  const thread = new Worker(trusted.createScriptURL("/page/worker.js"), { type: "module", name: `delegate-${slot}` });
+  const replies = new Map();
+  const end = () => {
+    Object.assign(thread, { onmessage: null, onerror: null }).postMessage({ end: true });
+    delegateKeys.delete(slot);
+    replies.forEach((reply) => reply({ refused: { status: 0, detail: "" } }));
+  };
+  thread.onerror = end;
+  thread.onmessage = ({ data }) => {
+    replies.get(data.id)?.(data);
+    replies.delete(data.id);
+    if (data.state && !["opening", "open"].includes(data.state)) end();
+  };
+  return delegateKeys.set(slot, { thread, replies, end }).get(slot);
+}
+
+async function askKey({ slot, path, body }) {
+  if (!worker) throw new Refused({ status: 0, detail: "" });
+  const key = delegateKeys.get(slot) ?? startKey(slot);
+  return path === "/v1/forget" ? send({ forget: true }, key).finally(key.end) : send({ path, body }, key);
+}
+
 /** Asks the device; with a body it is told to do something. */
-export const ask = (path, body) => send({ path, body });
+export const ask = (path, body) => (path === "/v1/delegate-key" ? askKey(body) : send({ path, body }));
 
 /** Has a phone that was stopped forget its key, and begin anew with an invitation. */
 export async function beginAgain(invitation) {

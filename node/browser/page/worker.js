@@ -5,7 +5,8 @@ import { call } from "/page/call.js";
 import { watchClock } from "/page/clock.js";
 import { carry, trips } from "/page/courier.js";
 
-const FILES = ["device.0", "device.1", "clock"];
+/** A named worker runs a delegate key, with files of its own. */
+const FILES = ["device.0", "device.1", "clock"].map((file) => (self.name ? `${self.name}.${file}` : file));
 /** The line to the bank; those to boxes have the names of the boxes, which all answer on one port. */
 const [BANK, BOX_PORT] = ["bank", 4250];
 /** Before anybody is called again, milliseconds: at first, and at most. */

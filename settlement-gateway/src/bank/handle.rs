@@ -42,6 +42,8 @@ pub(crate) type SendReply = Box<dyn FnOnce() + Send>;
 /// offline payments.
 pub(crate) enum Step {
     Input(Input),
+    /// A command that is built from the state that it applies to.
+    Computed(Box<dyn FnOnce(&Bank) -> Input + Send>),
     Submission(Submission, Option<SubmissionPermits>),
 }
 
@@ -56,7 +58,7 @@ pub(crate) struct SubmissionPermits {
 impl Step {
     pub(crate) fn items(&self) -> usize {
         match self {
-            Step::Input(_) => 0,
+            Step::Input(_) | Step::Computed(_) => 0,
             Step::Submission(submission, _) => submission.len(),
         }
     }
@@ -97,6 +99,14 @@ impl BankHandle {
             input => Step::Input(input),
         };
         self.decide(inputs.into_iter().map(step).collect()).await
+    }
+
+    /// Builds a command from the current state and runs it. No gateway can write in between.
+    pub(crate) async fn handle_computed(
+        &self,
+        build: impl FnOnce(&Bank) -> Input + Send + 'static,
+    ) -> Result<Vec<Outputs>, AskBankError> {
+        self.decide(vec![Step::Computed(Box::new(build))]).await
     }
 
     /// Submits already decoded messages, such as offline payments, for settlement. Otherwise like

@@ -198,7 +198,7 @@ impl Group {
         });
         let submissions = steps.filter_map(|step| match step {
             Step::Submission(submission, _) => Some(submission),
-            Step::Input(_) => None,
+            Step::Input(_) | Step::Computed(_) => None,
         });
         submissions.collect()
     }
@@ -529,11 +529,15 @@ impl BankThread {
         let mut answers = Vec::with_capacity(steps.len());
         for step in steps {
             let (now, entropy) = (self.read_clock(), random()?);
+            // Copy the events into the reply: callers read the outcome from them.
+            let with_events = |outputs: Outputs| (outputs.events.clone(), outputs);
             let decided = match step {
                 Step::Input(input) => {
-                    let decided = self.bank.decide(now, entropy, input, &self.keys);
-                    // Copy the events into the reply: callers read the outcome from them.
-                    decided.map(|outputs| (outputs.events.clone(), outputs))
+                    self.bank.decide(now, entropy, input, &self.keys).map(with_events)
+                }
+                Step::Computed(build) => {
+                    let input = build(&self.bank);
+                    self.bank.decide(now, entropy, input, &self.keys).map(with_events)
                 }
                 Step::Submission(submission, _room) => {
                     self.batch.items += submission.len();

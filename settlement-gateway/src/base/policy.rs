@@ -130,6 +130,14 @@ impl Policy {
         self.check_caps(attempt.minor, attempt.spent_today_minor)
     }
 
+    /// The most that may be set aside offline. Any one payment could spend all of it.
+    pub(crate) fn offline_bound(&self) -> u64 {
+        self.payment_max_minor
+            .into_iter()
+            .chain(self.day_max_minor)
+            .fold(self.offline_max_minor, u64::min)
+    }
+
     /// Whether any rule depends on who is paid.
     pub(crate) fn restricts_payees(&self) -> bool {
         self.has_allow_list()

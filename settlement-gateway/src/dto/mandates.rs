@@ -156,7 +156,9 @@ pub(crate) struct MandateResponse {
     /// The names of the policy's payees, by account.
     pub(crate) payee_names: BTreeMap<String, String>,
     pub(crate) spent_today_minor: u64,
+    /// The rest of the daily cap, without the money set aside offline.
     pub(crate) left_today_minor: Option<u64>,
+    pub(crate) offline: OfflineStatus,
     /// Whether the spender's wallet must be unlocked for every payment.
     pub(crate) lock_required: bool,
     /// Whether staff set it up, in which case only staff can end it.
@@ -196,4 +198,30 @@ pub(crate) struct Via {
     pub(crate) delegation: String,
     pub(crate) owner_name: String,
     pub(crate) delegate_name: String,
+}
+
+/// A mandate's offline limit, and the data that a wallet needs to check the policy by itself.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub(crate) struct OfflineStatus {
+    /// The most that may be set aside now.
+    pub(crate) limit_minor: u64,
+    /// The amount set aside and not yet claimed.
+    pub(crate) reserved_minor: u64,
+    /// The code of the violated rule that stops renewal until the policy is saved again.
+    pub(crate) stopped_for: Option<String>,
+    /// The delegation's current key.
+    pub(crate) key: Option<String>,
+    /// The time zone of the policy's hours.
+    pub(crate) time_zone: String,
+    /// The devices of `allow_payees` that publish their name.
+    pub(crate) allow_devices: Vec<String>,
+    /// The devices of `deny_payees` that publish their name.
+    pub(crate) deny_devices: Vec<String>,
+}
+
+/// A single-use secret with which a new key calls `POST /v1/join`.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct KeyInvitationResponse {
+    pub(crate) invitation: String,
+    pub(crate) expires_at: u64,
 }

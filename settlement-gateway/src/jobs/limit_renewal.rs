@@ -8,6 +8,7 @@ use crate::bank::handle::AskBankError;
 use crate::base::bounds::{RENEWAL_BATCH_SIZE, RENEWAL_RECHECKS_MAX};
 use crate::service::Service;
 use crate::service::offline::renewal::build_renewal;
+use crate::service::offline::supervised;
 use crate::service::risk::auto_limits;
 use crate::storage::journal::StoreError;
 use crate::telemetry::renewal_signals::{PendingSignals, RenewalRequest, merge_request};
@@ -182,7 +183,11 @@ impl Renewer {
             else {
                 continue;
             };
-            inputs.push(if now == standing { input } else { issued(now).await? });
+            let input = if now == standing { input } else { issued(now).await? };
+            match supervised::intercept(&self.app, input).await {
+                Ok(unsupervised) => inputs.extend(unsupervised),
+                Err(problem) => tracing::warn!(?problem, "a renewal failed and will be retried"),
+            }
         }
         if !inputs.is_empty() {
             self.app.bank.handle(inputs).await?;

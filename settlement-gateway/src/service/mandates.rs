@@ -4,6 +4,7 @@
 pub(crate) mod approvals;
 pub(crate) mod lifecycle;
 pub(crate) mod log;
+pub(crate) mod offline;
 pub(crate) mod pay;
 pub(crate) mod policies;
 pub(crate) mod staff;
@@ -12,6 +13,7 @@ use super::Service;
 use super::current_customer::{Command, Customer};
 use super::error::Problem;
 use super::policy::enforce;
+use super::policy::offline_funds::OfflineFunds;
 use crate::dto::mandates::{MandateResponse, Role};
 use crate::storage::db::mandates::{self, Id, Kind, Mandate, party};
 use hundi_journal::account::CustomerId;
@@ -21,10 +23,16 @@ use std::cmp::Reverse;
 const LISTED_MAX: usize = 100;
 
 pub(crate) fn commands() -> Vec<Command> {
-    [lifecycle::commands(), log::commands(), policies::commands(), approvals::commands()]
-        .into_iter()
-        .flatten()
-        .collect()
+    [
+        lifecycle::commands(),
+        log::commands(),
+        offline::commands(),
+        policies::commands(),
+        approvals::commands(),
+    ]
+    .into_iter()
+    .flatten()
+    .collect()
 }
 
 /// Returns the side of a mandate that the owner of `accounts` is on.
@@ -95,6 +103,8 @@ pub(crate) async fn list(
 }
 
 async fn render(app: &Service, mandate: Mandate, role: Role) -> Result<MandateResponse, Problem> {
+    let funds = OfflineFunds::load(app, &mandate).await?;
+    let offline = offline::status(app, &mandate, &funds).await?;
     let spent = enforce::spent_today(app, &mandate).await?;
     app.with_db_at(move |db, now| {
         let policy = &mandate.policy;
@@ -113,7 +123,10 @@ async fn render(app: &Service, mandate: Mandate, role: Role) -> Result<MandateRe
             template: policies::template_of(policy),
             payee_names: names.collect::<Result<_, _>>()?,
             spent_today_minor: spent,
-            left_today_minor: policy.day_max_minor.map(|limit| limit.saturating_sub(spent)),
+            left_today_minor: policy
+                .day_max_minor
+                .map(|limit| limit.saturating_sub(spent).saturating_sub(funds.charge(&mandate))),
+            offline,
             lock_required: mandate.kind == Kind::Minor && mandate.is_in_force(),
             is_mandatory: mandate.is_mandatory,
             created_at: mandate.created_at,

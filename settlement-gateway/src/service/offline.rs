@@ -9,5 +9,6 @@ pub(crate) mod integrity;
 pub(crate) mod limits;
 pub(crate) mod renewal;
 pub(crate) mod settlement_status;
+pub(crate) mod supervised;
 pub(crate) mod uploads;
 pub(crate) mod villages;

@@ -3,5 +3,7 @@
 
 pub(crate) mod changes;
 pub(crate) mod enforce;
+pub(crate) mod offline_funds;
+pub(crate) mod offline_review;
 pub(crate) mod refusal;
 pub(crate) mod via;

@@ -1,6 +1,7 @@
 //! Work queue of the renewal job: collects the devices whose offline spending allowance (grant) may
 //! need renewal. A device is identified by its public key (author).
 
+use super::mandate_signals::MandateSignals;
 use hundi_journal::event::{Change, Event};
 use hundi_journal::output::Notification;
 use hundi_ledger::id::PublicKey;
@@ -21,6 +22,7 @@ pub(crate) type RenewalRequest = (bool, u32, Amount);
 pub(crate) struct RenewalSignals {
     pub(crate) pending: Mutex<PendingSignals>,
     pub(crate) wake: Notify,
+    pub(crate) mandates: MandateSignals,
 }
 
 #[derive(Debug, Default)]
@@ -44,6 +46,7 @@ impl RenewalSignals {
     /// Queues the devices that requested or closed an offline spending allowance (grant) in these
     /// events. The events may come from any gateway that shares the journal.
     pub(crate) fn apply_events(&self, events: &[Event]) {
+        self.mandates.apply_events(events);
         let moved = events.iter().filter_map(|event| match &event.change {
             Change::Closed { author, .. } => Some(*author),
             Change::EntryReceived { header, .. } => {

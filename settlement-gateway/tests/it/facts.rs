@@ -7,6 +7,7 @@ use crate::command_line::{Process, connect, init, json, unused};
 use crate::counter::{PASSWORD, customer};
 use crate::desk::{deed, member};
 use crate::gateway::{self, Running, audited};
+use crate::offline_policy::{Family, caps};
 use crate::passkeys::{self, Device};
 use hundi_gateway::storage::journal::JournalStore;
 use hundi_gateway::storage::journal::embedded::Embedded;
@@ -220,6 +221,16 @@ fn mandates_daily_totals_and_approval_decisions_survive() {
         assert_eq!(gateway::balance(bank, &d), 1_250);
     });
     site.assert_journal_lacks(&["Lakshmi"]);
+}
+
+#[test]
+fn a_delegate_key_never_becomes_the_owners() {
+    let mut site = Site::new();
+    let mut family = Family::new(&site.bank(), &site.people);
+    site.back_up();
+    family.link("delegations", &caps(2_000, 5_000, 2_000));
+    family.enrol();
+    site.survives(|bank, _| family.assert_key_is_not_the_owners(bank));
 }
 
 #[test]

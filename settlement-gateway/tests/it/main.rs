@@ -33,6 +33,7 @@ mod memory;
 mod mesh;
 mod news;
 mod noted;
+mod offline_policy;
 mod own;
 mod parts;
 mod passkeys;

@@ -5,6 +5,7 @@
 //! and for the funds still reserved for the previous phone.
 
 use super::{PublicListener, PublicState};
+use crate::base::delegate_mark;
 use crate::dto::kill_switches::Switch;
 use crate::dto::risk::LimitResponse;
 use crate::dto::vouchers::ClaimResponses;
@@ -14,7 +15,7 @@ use crate::service::error::Problem;
 use crate::service::events::push::{self, SubscriptionAction};
 use crate::service::input::{Body, query};
 use crate::service::offline::grants::freeze_lost;
-use crate::service::offline::{integrity, limits};
+use crate::service::offline::{integrity, limits, supervised};
 use crate::service::payments::activity::{MovementSnapshot, list_movements};
 use crate::service::payments::contacts::CONTACTS_MAX;
 use crate::service::payments::{list, payment_codes, requests};
@@ -87,10 +88,16 @@ async fn authenticate_enrolled(
         return Err(unknown("this request has expired: try again"));
     }
     let stored = public.app.bank.ask(move |bank| {
-        let author = bank.authors().get(&author.key)?;
-        Some((author.customer, author.freeze.is_some()))
+        // A rebuild may have lost the enrolment grant. Only then does the database have to decide.
+        let is_owners = bank.grant(&author.key, Serial::ENROLMENT).is_some()
+            && !delegate_mark::is_marked(bank, &author.key);
+        (bank.authors().get(&author.key).map(|it| (it.customer, it.freeze.is_some())), is_owners)
     });
-    match stored.await? {
+    let (stored, is_owners) = stored.await?;
+    if stored.is_some() && !is_owners {
+        supervised::check_not_delegate_key(&public.app, author.key).await?;
+    }
+    match stored {
         Some((customer, false)) => Ok((author, customer)),
         Some((_, true)) => Err(Problem::new(
             StatusCode::FORBIDDEN,

@@ -7,6 +7,7 @@
 use super::PublicState;
 use crate::service::error::Problem;
 use crate::service::input::Body;
+use crate::service::mandates::offline;
 use crate::service::offline::grants;
 use crate::service::parse;
 use crate::storage::db::{Device, Guest, InvitationId};
@@ -47,6 +48,9 @@ pub(super) async fn join(
     let (digits, joined) = (newcomer.digits(), app.clock.now());
     let guest = Guest { author: author.key, sealing, digits, joined };
     let stored = app.with_db(move |db| db.claim(&id, &guest)).await?;
+    if stored.is_none() && offline::redeem(app, id, author.key, sealing).await? {
+        return Ok(Json(Joined { confirmed: true }));
+    }
     let stored = stored.ok_or_else(unknown)?;
     match &stored.guest {
         Some(guest) if guest.author == author.key => {}

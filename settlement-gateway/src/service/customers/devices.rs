@@ -2,6 +2,7 @@
 //! from any browser.
 
 use super::corrections;
+use crate::base::delegate_mark;
 use crate::service::accounts::trial_balance::available_balance;
 use crate::service::command::{act, change, read};
 use crate::service::current_customer::AccessLevel::Owner;
@@ -114,7 +115,8 @@ async fn freeze(Call { app, by: me, at: author, .. }: Call) -> Result<Devices, P
     render(&app, &me).await
 }
 
-/// Lists an account's devices. `asks` is the requesting device, if any, which is marked `is_this`.
+/// Lists an account's devices, without delegate keys. `asks` is the requesting device, if any, which
+/// is marked `is_this`.
 pub(crate) fn account_devices(
     bank: &Bank,
     asks: Option<AuthorId>,
@@ -124,7 +126,7 @@ pub(crate) fn account_devices(
     let keys = bank.customers().get(&customer).map(|held| held.authors.iter());
     let device = |key: &PublicKey| {
         let author = AuthorId { bank: bank.number(), key: *key };
-        let known = bank.authors().get(key)?;
+        let known = bank.authors().get(key).filter(|_| !delegate_mark::is_marked(bank, key))?;
         let frozen = known.freeze.is_some();
         let reserved = |serial| available_balance(bank, Account::Reserve(author, serial), currency);
         let open = known.grants.iter().filter(|(serial, _)| reserved(**serial) > 0);

@@ -9,6 +9,7 @@ use crate::service::command::{act, change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
+use crate::service::offline::supervised;
 use crate::service::payments::payees::resolve_payee;
 use crate::service::policy::changes;
 use crate::service::posting::post::paused;
@@ -281,5 +282,11 @@ async fn transition(
         _ => {}
     }
     changes::record(&app, &mandate, change).await?;
+    if let Err(problem) = supervised::reconcile(&app, mandate.id, true).await {
+        tracing::warn!(
+            ?problem,
+            "a mandate's change has not reached its offline limit; will retry"
+        );
+    }
     render(&app, load(&app, mandate.id).await?, role).await
 }

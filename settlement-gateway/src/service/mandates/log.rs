@@ -91,7 +91,9 @@ fn render(db: &dyn Database, entry: &Entry) -> Result<MandateLogEntry, StoreErro
         Change::Invited(mandate) => shown.policy = Some((&mandate.policy).into()),
         Change::Policy(policy) => shown.policy = Some((&**policy).into()),
         Change::Paid(spend) => shown.payment = Some(CustomerId(spend.reference).to_string()),
-        Change::Refused(_, code) | Change::Requested(_, code) => shown.code = Some(code.clone()),
+        Change::Refused(_, code) | Change::Violated(_, code) | Change::Requested(_, code) => {
+            shown.code = Some(code.clone())
+        }
         _ => {}
     }
     let Some(spend) = change.spend() else { return Ok(shown) };

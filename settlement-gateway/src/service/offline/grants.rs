@@ -14,7 +14,7 @@ use crate::service::accounts::trial_balance::available_balance;
 use crate::service::auth::staff_login::revoke_owner_sessions;
 use crate::service::command::{Call, Command, change, read};
 use crate::service::error::Problem;
-use crate::service::offline::{integrity, limits};
+use crate::service::offline::{integrity, limits, supervised};
 use crate::service::policy::changes::suspend_delegations;
 use crate::service::risk::auto_limits;
 use crate::service::{Service, amount, parse, parse_author};
@@ -52,6 +52,7 @@ async fn issue(Call { app, .. }: Call, body: IssueGrant) -> Result<IssuedGrant, 
     // spending allowance (grant).
     if body.limit_minor > 0 || inputs.is_empty() {
         integrity::check_unrestricted(&app, author.key).await?;
+        supervised::check_no_guardian(&app, customer).await?;
         inputs.push(Input::IssueGrant { author: author.key, terms });
     }
     let outputs = app.bank.handle(inputs).await?;
@@ -92,6 +93,7 @@ pub(crate) async fn enrol(
     author: AuthorId,
     sealing: Option<&str>,
 ) -> Result<Vec<Input>, Problem> {
+    supervised::check_not_delegate_key(app, author.key).await?;
     let sealing: Option<SealingKey> =
         sealing.map(|text| parse(text, "sealing key (as `hundi id` prints it)")).transpose()?;
     let lookup = app.bank.ask(move |bank| {

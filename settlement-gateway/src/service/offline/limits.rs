@@ -1,7 +1,7 @@
 //! Standing offline limits: per-device spending limits that renew automatically until changed.
 
 use super::renewal::{build_renewal, guardian_cap};
-use super::{grants, integrity};
+use super::{grants, integrity, supervised};
 use crate::dto::grants::{Device, StandingLimit};
 use crate::dto::guardians::Allowance;
 use crate::dto::limits::{Limit, Limits, SetLimit};
@@ -69,6 +69,7 @@ pub(crate) async fn set_limit(
     keeps_wish: bool,
 ) -> Result<(), Problem> {
     let key = author.key;
+    supervised::check_not_delegate_key(app, key).await?;
     let lookup = app.bank.ask(move |bank| {
         let author = bank.authors().get(&key);
         let is_frozen = author.is_some_and(|author| author.freeze.is_some());
@@ -110,7 +111,9 @@ pub(crate) async fn set_limit(
     // A device's offline funds are topped up only if it has been in contact with the bank. Staff
     // normally set a limit at the customer's request, so count that as contact.
     let renewal = build_renewal(app, key, standing, !keeps_wish).await?;
-    app.bank.handle(vec![renewal]).await?;
+    if let Some(renewal) = supervised::intercept(app, renewal).await? {
+        app.bank.handle(vec![renewal]).await?;
+    }
     app.monitor.renewals.schedule_check(key);
     Ok(())
 }

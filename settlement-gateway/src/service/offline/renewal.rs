@@ -83,12 +83,16 @@ pub(crate) fn guardian_cap(allowance: &Allowance, currency: Currency) -> Option<
 /// Fits a customer's name into a signed offline spending allowance (grant). A longer name is cut
 /// between graphemes and ends in an ellipsis, so that payers do not take it for the whole name.
 pub(crate) fn truncate_name(name: &str) -> Text<NAME_BYTES_MAX> {
+    Text::new(truncate(name, NAME_BYTES_MAX).as_str()).unwrap_or_default()
+}
+
+pub(super) fn truncate(name: &str, bytes_max: usize) -> String {
     const MARK: &str = "…";
     let name = name.trim();
-    if name.len() <= NAME_BYTES_MAX {
-        return Text::new(name).unwrap_or_default();
+    if name.len() <= bytes_max {
+        return name.to_owned();
     }
     let boundaries = name.grapheme_indices(true).map(|(at, _)| at);
-    let end = boundaries.take_while(|at| at + MARK.len() <= NAME_BYTES_MAX).last().unwrap_or(0);
-    Text::new([name[..end].trim_end(), MARK].concat().as_str()).unwrap_or_default()
+    let end = boundaries.take_while(|at| at + MARK.len() <= bytes_max).last().unwrap_or(0);
+    [name[..end].trim_end(), MARK].concat()
 }

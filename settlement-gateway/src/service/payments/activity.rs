@@ -8,7 +8,7 @@ use super::payment_codes;
 use crate::dto::mandates::Via;
 use crate::service::Service;
 use crate::service::error::Problem;
-use crate::service::policy::via;
+use crate::service::policy::{offline_review, via};
 use crate::storage::db::holds;
 use hundi_api::people::Line;
 use hundi_journal::account::CustomerId;
@@ -32,7 +32,8 @@ const PHONES_MAX: usize = 8;
 /// The other party of a debit or credit: a device if paid offline, an account if paid online.
 #[derive(Clone, Copy)]
 enum MovementCounterparty {
-    Device(AuthorId),
+    /// The device and the payment's reference.
+    Device(AuthorId, [u8; 16]),
     /// The account and the payment's reference.
     Account(CustomerId, [u8; 16]),
 }
@@ -81,7 +82,10 @@ impl MovementSnapshot {
                 if paid > 0 && !is_returned && !entry.is_recall() {
                     lines.push((
                         line(at, "payment", -paid),
-                        Some(MovementCounterparty::Device(payee)),
+                        Some(MovementCounterparty::Device(
+                            payee,
+                            offline_review::reference(&entry.claim.id),
+                        )),
                     ));
                 }
             }
@@ -132,7 +136,12 @@ impl MovementSnapshot {
             }
             let payee = entry.opened.map(|opened| opened.payee());
             let other = if is_own { payee } else { Some(author) };
-            Some((line(moved.at, what, moved.change), other.map(MovementCounterparty::Device)))
+            Some((
+                line(moved.at, what, moved.change),
+                other.map(|it| {
+                    MovementCounterparty::Device(it, offline_review::reference(&entry.claim.id))
+                }),
+            ))
         });
         lines.extend(moved.take(LINES_MAX));
         lines.sort_by_key(|(line, _)| std::cmp::Reverse(line.at));
@@ -151,7 +160,7 @@ pub(crate) async fn list_movements(
     let lines = app.with_journal(move |journal| {
         let lines = snapshot.lines();
         let devices = lines.iter().filter_map(|(_, other)| match other {
-            Some(MovementCounterparty::Device(author)) => Some(author.key),
+            Some(MovementCounterparty::Device(author, _)) => Some(author.key),
             _ => None,
         });
         let standings = journal.standings(Some(&devices.collect::<Vec<_>>()))?;
@@ -169,7 +178,7 @@ pub(crate) async fn list_movements(
         let mut names = BTreeMap::new();
         for (line, other) in &mut lines {
             let customer = match other {
-                Some(MovementCounterparty::Device(author)) => {
+                Some(MovementCounterparty::Device(author, _)) => {
                     line.counterparty = Some(author.to_string());
                     Some(author).filter(|it| it.bank == own).and_then(|it| customers.get(&it.key))
                 }
@@ -185,8 +194,11 @@ pub(crate) async fn list_movements(
         Ok(lines)
     });
     let with_reference = |(line, other)| match other {
-        Some(MovementCounterparty::Account(_, reference)) => (line, Some(reference)),
-        _ => (line, None),
+        Some(
+            MovementCounterparty::Account(_, reference)
+            | MovementCounterparty::Device(_, reference),
+        ) => (line, Some(reference)),
+        None => (line, None),
     };
     let (lines, references) = named.await?.into_iter().map(with_reference).unzip();
     Ok((lines, via::find(app, references).await?))

@@ -26,14 +26,17 @@ pub(crate) async fn record(
             let insert = entry.insert_stmt(mandate)?;
             app.with_db(move |db| db.change(&[insert])).await?;
         }
-        Change::Paid(spend) | Change::Decided(spend, _) => {
+        Change::Paid(spend) | Change::Violated(spend, _) | Change::Decided(spend, _) => {
             let outputs = app.bank.handle(vec![note_once(entry, spend)]).await?;
             projection::catch_up(app).await?;
             if outputs.iter().all(|it| it.events.is_empty()) {
                 return Ok(());
             }
         }
-        _ => recovery_records::record(app, Fact::Mandate(entry)).await?,
+        _ => {
+            recovery_records::record(app, Fact::Mandate(entry)).await?;
+            app.monitor.renewals.mandates.schedule([mandate.id]);
+        }
     }
     announce(app, mandate, &change).await
 }
@@ -41,7 +44,11 @@ pub(crate) async fn record(
 /// Builds the journal input for a payment or decision. Its ID is derived from the reference, so the
 /// journal keeps only the first: this settles the race between approving and cancelling.
 pub(super) fn note_once(entry: Entry, spend: &Spend) -> Input {
-    let purpose = if matches!(entry.change, Change::Paid(_)) { "paid" } else { "decided" };
+    let purpose = match entry.change {
+        Change::Paid(_) => "paid",
+        Change::Violated(..) => "violated",
+        _ => "decided",
+    };
     let (id, at_micros) =
         (derive_id(&[purpose.as_bytes(), &entry.mandate, &spend.reference]), entry.at_micros);
     Input::Note(Fact::Mandate(entry).encode(id, at_micros))

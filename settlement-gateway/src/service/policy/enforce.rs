@@ -1,6 +1,7 @@
 //! Applies mandates to a payment. Up to three bind it: the guardianships of the account's owner and
 //! of the delegate, and the delegation. A customer without any causes no database query.
 
+use super::offline_funds::OfflineFunds;
 use super::{changes, refusal};
 use crate::base::policy::{Attempt, Payee, Refusal};
 use crate::base::time_zone::day_after;
@@ -92,8 +93,18 @@ impl Permit {
         if !matches!(verdict, Ok(()) | Err(Refusal::DayCap { .. })) {
             return Ok(verdict);
         }
-        let (mandate, day, attempt) = (mandate.clone(), day_of(app, debit.at), self.attempt);
-        app.with_db(move |db| mandate_spending::reserve(db, &mandate, &day, (attempt, debit))).await
+        let (id, attempt) = (mandate.id, self.attempt);
+        loop {
+            let funds = OfflineFunds::load_reviewed(app, mandate).await?;
+            let verdict = reserve_debit(app, mandate, &funds, (attempt, debit)).await?;
+            if verdict.is_err()
+                || OfflineFunds::load(app, mandate).await?.grants() == funds.grants()
+            {
+                return Ok(verdict);
+            }
+            // A renewal took part of the daily cap meanwhile.
+            app.with_db(move |db| mandate_spending::release(db, &id, attempt)).await?;
+        }
     }
 
     /// Builds the journal records that attribute the payment to its mandates.
@@ -123,6 +134,18 @@ impl Permit {
         }
         Ok(())
     }
+}
+
+/// Reserves part of the daily cap, beside the day's payments and the offline `funds`.
+pub(crate) async fn reserve_debit(
+    app: &Service,
+    mandate: &Mandate,
+    funds: &OfflineFunds,
+    attempt: (Id, Debit),
+) -> Result<Result<(), Refusal>, Problem> {
+    let (set_aside, day, mandate) =
+        (funds.charge(mandate), day_of(app, attempt.1.at), mandate.clone());
+    app.with_db(move |db| mandate_spending::reserve(db, &mandate, &day, set_aside, attempt)).await
 }
 
 /// Checks a minor's refund. It only returns money that was received, so caps, hours and allow lists
@@ -203,7 +226,7 @@ async fn load_payee(app: &Service, account: CustomerId) -> Result<Payee, Problem
 }
 
 /// Returns the bank's day that contains `at`, in Unix seconds.
-fn day_of(app: &Service, at: u64) -> Range<u64> {
+pub(super) fn day_of(app: &Service, at: u64) -> Range<u64> {
     let zone = &app.state.config.zone;
     zone.start_of_day(zone.day(at))..zone.start_of_day(day_after(zone.day(at)))
 }

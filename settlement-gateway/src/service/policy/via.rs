@@ -1,5 +1,6 @@
 //! Labels delegated payments in responses, for receipts that read "Paid by Asha via Ravi".
 
+use super::offline_review;
 use crate::base::payment_id::PaymentId;
 use crate::dto::mandates::Via;
 use crate::dto::payments::{Payment, Payments};
@@ -43,7 +44,11 @@ pub(crate) async fn find(
 
 pub(crate) async fn label(app: &Service, page: Payments) -> Result<LabelledPayments, Problem> {
     let Payments { account, currency, payments, next } = page;
-    let references = payments.iter().map(|it| it.id.parse().ok().map(|PaymentId(id)| id)).collect();
+    let offline = |id: &str| id.parse().ok().map(|entry| offline_review::reference(&entry));
+    let references = payments
+        .iter()
+        .map(|it| offline(&it.id).or(it.id.parse().ok().map(|PaymentId(id)| id)))
+        .collect();
     let labels = find(app, references).await?;
     let payments = payments
         .into_iter()

@@ -3,6 +3,7 @@
 //! Live screening loads one account's recent history; backtests load all accounts. Both interpret
 //! events with the same code, so a backtest matches live behaviour.
 
+use crate::base::delegate_mark;
 use crate::dto::risk::{ReviewCause, State};
 use crate::service::Service;
 use crate::service::accounts::device_owners::DeviceOwners;
@@ -145,7 +146,11 @@ impl JournalSnapshot {
 /// `stopped` time of 0, because `bank` does not record when that happened.
 fn devices(bank: &Bank, account: &CustomerId, now: u64) -> Vec<(PublicKey, Device)> {
     let device = |key: &PublicKey| {
-        let author = bank.authors().get(key)?;
+        // Delegate keys come and go with their delegations, and say nothing about the owner.
+        let author = bank
+            .authors()
+            .get(key)
+            .filter(|it| it.proof.is_some() || !delegate_mark::is_marked(bank, key))?;
         // Enrolments have no timestamp, only the number of a fixed-length period (epoch). Use the
         // start of that period.
         let Definition { start, epoch_seconds, .. } = *bank.network().definition();

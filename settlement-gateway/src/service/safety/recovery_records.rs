@@ -17,6 +17,7 @@ use crate::service::error::Problem;
 use crate::service::{Service, random};
 use crate::storage::db::aliases::Claim;
 use crate::storage::db::compat::Token;
+use crate::storage::db::delegate_keys::DelegateKey;
 use crate::storage::db::mandate_log;
 use crate::storage::db::payments::RefundKey;
 use crate::storage::db::projection::{OUTBOX, VERSIONS, set_version_stmts};
@@ -152,6 +153,8 @@ pub(crate) enum Fact {
     ConsentEnded {
         id: Id,
     },
+    /// Assigns a key to a delegation. It precedes the key's enrolment.
+    DelegateKey(DelegateKey),
 }
 
 /// The assignment of an account to a customer login.
@@ -204,6 +207,7 @@ impl Fact {
             | Self::Erased { .. }
             | Self::AliasClaimed(_)
             | Self::AliasRevoked { .. }
+            | Self::DelegateKey(_)
             | Self::Revoked { .. }
             | Self::SecretRetired { .. }
             | Self::SheetCancelled { .. }
@@ -227,6 +231,7 @@ impl Fact {
         !matches!(
             self,
             Self::Till(_)
+                | Self::DelegateKey(_)
                 | Self::TillExplained { .. }
                 | Self::AliasClaimed(_)
                 | Self::TillCash { .. }

@@ -5,6 +5,7 @@ use super::{
     cancel, codes, draft, find_sheet, load_issued, missing, redeem, sheet_response,
     sheet_responses, sheets_of_owner,
 };
+use crate::base::delegate_mark;
 use crate::dto::vouchers::{MakeVoucher, Sheet as SheetResponse, Sheets, State};
 use crate::service::command::{self, act, change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
@@ -75,6 +76,7 @@ async fn create_voucher(call: Call, body: MakeVoucher) -> Result<SheetResponse, 
     let is_own = move |bank: &hundi_journal::bank::Bank| {
         bound_to.is_none_or(|key| {
             bank.authors().get(&key).is_some_and(|it| it.customer == from && it.freeze.is_none())
+                && !delegate_mark::is_marked(bank, &key)
         })
     };
     if !app.bank.ask(is_own).await? {

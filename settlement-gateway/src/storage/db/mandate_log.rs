@@ -40,6 +40,8 @@ pub(crate) enum Change {
     /// A request for approval, and the error code of the rule that the payment breaks.
     Requested(Spend, String),
     Decided(Spend, Decision),
+    /// An offline payment, and the error code of the rule that it broke.
+    Violated(Spend, String),
 }
 
 /// A payment or an attempt to make one.
@@ -67,6 +69,7 @@ impl Change {
             Self::Policy(_) => "policy_changed",
             Self::Paid(_) => "paid",
             Self::Refused(..) => "refused",
+            Self::Violated(..) => "violated",
             Self::Requested(..) => "requested",
             Self::Decided(_, decision) => decision.name(),
         }
@@ -76,6 +79,7 @@ impl Change {
         match self {
             Self::Paid(it)
             | Self::Refused(it, _)
+            | Self::Violated(it, _)
             | Self::Requested(it, _)
             | Self::Decided(it, _) => Some(it),
             _ => None,

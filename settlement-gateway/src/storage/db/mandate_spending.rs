@@ -71,11 +71,33 @@ pub(crate) fn total(db: &dyn Database, mandate: &Id, day: &Range<u64>) -> Result
     Ok(sum(&debits(db, mandate, day, &reserved)?))
 }
 
-/// Atomically checks a payment against the caps and adds it to the day's total.
+pub(crate) fn contains(
+    db: &dyn Database,
+    mandate: &Id,
+    reference: &Id,
+) -> Result<bool, StoreError> {
+    Ok(POSTED.get(db, &[*mandate, *reference].concat())?.is_some())
+}
+
+/// Returns the total posted during `day`, without the payment `reference`.
+pub(crate) fn posted_except(
+    db: &dyn Database,
+    mandate: &Id,
+    day: &Range<u64>,
+    reference: &Id,
+) -> Result<u64, StoreError> {
+    let mut others = debits(db, mandate, day, &Reservations::default())?;
+    others.retain(|(it, _)| it != reference);
+    Ok(sum(&others))
+}
+
+/// Atomically checks a payment against the caps and adds it to the day's total. `set_aside` counts
+/// as spent.
 pub(crate) fn reserve(
     db: &dyn Database,
     mandate: &Mandate,
     day: &Range<u64>,
+    set_aside: u64,
     (attempt, debit): (Id, Debit),
 ) -> Result<Result<(), Refusal>, StoreError> {
     loop {
@@ -83,7 +105,9 @@ pub(crate) fn reserve(
             RESERVED.add(db, &mandate.id, Some(mandate.spender), Reservations::default())?;
         let mut others = debits(db, &mandate.id, day, &current)?;
         others.remove(&(debit.reference, debit.minor));
-        if let Err(refusal) = mandate.policy.check_caps(debit.minor, sum(&others)) {
+        if let Err(refusal) =
+            mandate.policy.check_caps(debit.minor, sum(&others).saturating_add(set_aside))
+        {
             return Ok(Err(refusal));
         }
         // Drop what crashed requests left behind on earlier days.

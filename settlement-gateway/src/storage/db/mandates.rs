@@ -9,7 +9,7 @@ use super::collections::Collection;
 use super::mandate_log::{Change, Entry, Spend};
 use super::rows::SqlStatement;
 use super::{Database, customer_details, mandate_spending, payment_approvals};
-use crate::base::policy::Policy;
+use crate::base::policy::{Policy, Refusal};
 use crate::dto::mandates::{Party, Suspension, Via};
 use crate::storage::journal::StoreError;
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -25,6 +25,8 @@ const MANDATES: Collection<Mandate> = Collection::of("mandate");
 const BY_ACCOUNT: Collection<Id> = Collection::of("mandate party");
 /// The reference and delegation of each delegated payment, indexed by reference.
 const DELEGATED: Collection<(Id, Id)> = Collection::of("delegated payment");
+/// The error code of the violation that stops a mandate's offline renewals.
+pub(crate) const OFFLINE_STOPS: Collection<String> = Collection::of("mandate offline stop");
 const CATEGORIES: Collection<u16> = Collection::of("merchant category");
 
 /// The time allowed for accepting an invitation, in seconds.
@@ -87,6 +89,15 @@ pub(crate) fn derive_id(parts: &[&[u8]]) -> Id {
 
 pub(crate) fn find(db: &dyn Database, id: &Id) -> Result<Option<Mandate>, StoreError> {
     MANDATES.get(db, id)
+}
+
+pub(crate) fn accepted_ids(db: &dyn Database) -> Result<Vec<Id>, StoreError> {
+    Ok(MANDATES
+        .all(db)?
+        .iter()
+        .filter(|it| it.accepted_at_micros.is_some())
+        .map(|it| it.id)
+        .collect())
 }
 
 /// Lists the mandates to which any of `accounts` is a party, in no particular order.
@@ -174,6 +185,20 @@ pub(crate) fn category_stmts(
     Ok([CATEGORIES.forgetting(&account.0)].into_iter().chain(added).collect())
 }
 
+/// Applies a log entry's change of state or policy, if it has one.
+pub(crate) fn replay(mandate: &mut Mandate, entry: &Entry) {
+    match &entry.change {
+        Change::Invited(new) => mandate.clone_from(new),
+        Change::Accepted => mandate.accepted_at_micros = Some(entry.at_micros),
+        Change::Declined => mandate.is_declined = true,
+        Change::Revoked => mandate.is_revoked = true,
+        Change::Suspended(cause) => mandate.suspension = Some(*cause),
+        Change::Resumed => mandate.suspension = None,
+        Change::Policy(policy) => mandate.policy.clone_from(policy),
+        _ => {}
+    }
+}
+
 /// Builds the statements that log and apply a change. Applying it again has no effect.
 pub(crate) fn apply_stmts(
     db: &dyn Database,
@@ -198,12 +223,11 @@ pub(crate) fn apply_stmts(
         {
             return Ok(Vec::new());
         }
-        Change::Accepted => mandate.accepted_at_micros = Some(entry.at_micros),
-        Change::Declined => mandate.is_declined = true,
-        Change::Revoked => mandate.is_revoked = true,
-        Change::Suspended(cause) => mandate.suspension = Some(*cause),
-        Change::Resumed => mandate.suspension = None,
-        Change::Policy(policy) => mandate.policy.clone_from(policy),
+        Change::Policy(_) => statements.push(OFFLINE_STOPS.forgetting(&id)),
+        // A phone without a network cannot know of a suspension.
+        Change::Violated(_, code) if code != Refusal::Suspended.code() => {
+            statements.push(OFFLINE_STOPS.adding(&id, None, code)?)
+        }
         Change::Paid(spend) => {
             statements.push(mandate_spending::insert_stmt(&id, entry.at(), spend)?);
             if let Some(approval) = spend.approval {
@@ -223,8 +247,9 @@ pub(crate) fn apply_stmts(
         Change::Decided(Spend { reference: approval, .. }, decision) => {
             statements.push(payment_approvals::DECISIONS.adding(approval, None, decision)?);
         }
-        Change::Invited(_) | Change::Refused(..) | Change::Requested(..) => {}
+        _ => {}
     }
+    replay(&mut mandate, entry);
     if mandate != before {
         statements.extend([MANDATES.forgetting(&id), MANDATES.adding(&id, Some(id), &mandate)?]);
     }

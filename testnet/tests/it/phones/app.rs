@@ -322,3 +322,59 @@ fn the_audit_runs_when_only_a_flag_enables_the_public_listener() {
     let audit: Value = run_json(&Binaries::find().unwrap().gateway, &dir, &["audit"]).unwrap();
     assert_eq!(audit["ok"], true);
 }
+
+#[test]
+#[ignore = "quick: needs page"]
+fn a_delegate_key_pays_by_code_survives_a_restart_and_returns_the_rest() {
+    let mut bank = Counter::open().unwrap();
+    let [asha, ravi, shop] = ["Asha", "Ravi", "Shop"].map(|name| Phone::joined(&bank, name));
+    let policy =
+        json!({ "payment_max_minor": 2_000, "day_max_minor": 2_000, "offline_max_minor": 2_000 });
+    let link = asha.online(
+        "/v1/delegations",
+        "link",
+        &json!({ "to": ravi.account()["account"], "policy": policy }),
+    );
+    let act = |phone: &Phone, action: &str| {
+        phone.online(
+            &format!("/v1/delegations/{}/{action}", link["id"].as_str().unwrap()),
+            action,
+            &json!({}),
+        )
+    };
+    let key = |phone: &Phone, path: &str, body: Value| {
+        phone.call(
+            "/v1/delegate-key",
+            json!({ "slot": "0123456789abcdef", "path": path, "body": body }),
+        )["answer"]
+            .take()
+    };
+    act(&ravi, "accept");
+    assert_eq!(key(&ravi, "/v1/join", act(&ravi, "offline-key"))["confirmed"], true);
+    until("the key has a limit", || key(&ravi, "/v1/balance", Value::Null)["left_minor"] == 2_000);
+    for refused in ["/v1/forget", "/v1/account", "/v1/limit"] {
+        assert_eq!(key(&ravi, refused, json!({})), Value::Null, "{refused}");
+    }
+    let outside = json!({ "slot": "..", "path": "/v1/balance" });
+    assert_eq!(ravi.call("/v1/delegate-key", outside)["refused"]["status"], 400);
+
+    bank.close().unwrap();
+    let payment = key(&ravi, "/v1/payments", json!({ "uri": shop.request(700) }));
+    let path = format!("/v1/payments/{}", payment["id"].as_str().unwrap());
+    for code in key(&ravi, &format!("{path}/codes"), Value::Null)["codes"].as_array().unwrap() {
+        shop.post("/v1/codes", json!({ "text": code }));
+    }
+    shop.waits_for(&payment, "received");
+    assert_eq!(shop.get(&path)["name"], "Asha via Ravi");
+
+    let switched_off = ravi.kill();
+    bank.reopen().unwrap();
+    until("the owner is online", || asha.get("/v1/phone")["online"] == true);
+    act(&asha, "revoke");
+    shop.waits_for(&payment, "settled");
+    let ravi = Phone::start(switched_off);
+    until("the key is frozen", || key(&ravi, "/v1/phone", Value::Null)["frozen"] == true);
+    key(&ravi, "/v1/close", json!({}));
+    until("the rest returns", || asha.account()["balance_minor"] == 400_000 - 700);
+    assert_eq!(key(&ravi, "/v1/forget", json!({})), json!({}));
+}

@@ -3,6 +3,7 @@
 use super::{Access, Fact};
 use crate::dto::cash::CountAdjustment;
 use crate::storage::db::consents::purge_stmts;
+use crate::storage::db::delegate_keys::KEYS;
 use crate::storage::db::guardians::{self, Link};
 use crate::storage::db::rows::SqlStatement;
 use crate::storage::db::vouchers::cancel_stmt;
@@ -68,6 +69,7 @@ impl Fact {
                 })]
             }
             Self::Mandate(ref entry) => mandates::apply_stmts(db, entry)?,
+            Self::DelegateKey(it) => vec![KEYS.adding(&it.key, Some(it.mandate), &it)?],
             Self::Category { account, mcc } => mandates::category_stmts(&account, mcc)?,
             Self::Till(ref till) => till.statements(db)?,
             Self::TillExplained { till, deed: request, at, change_minor } => {

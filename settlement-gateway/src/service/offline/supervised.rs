@@ -1,0 +1,240 @@
+//! Offline limits under a mandate, for delegate keys and minors' phones. A grant cannot be taken
+//! back, so each is sized to keep within the caps however it is spent.
+
+use super::integrity;
+use super::renewal::{build_renewal, truncate, truncate_name};
+use crate::base::delegate_mark;
+use crate::service::auth::customer_login::load_customer;
+use crate::service::error::Problem;
+use crate::service::policy::enforce;
+use crate::service::policy::offline_funds::{OfflineFunds, own_devices, unspent};
+use crate::service::risk::auto_limits::load_limits;
+use crate::service::safety::projection;
+use crate::service::{Service, amount, random};
+use crate::storage::db::delegate_keys::KEYS;
+use crate::storage::db::mandate_spending::{self, Debit};
+use crate::storage::db::mandates::{self, Id, Kind, Mandate, OFFLINE_STOPS};
+use crate::storage::db::{Database, holders};
+use crate::storage::journal::StoreError;
+use hundi_journal::account::CustomerId;
+use hundi_journal::input::Input;
+use hundi_ledger::codec::Text;
+use hundi_ledger::id::PublicKey;
+use hundi_ledger::limits::NAME_BYTES_MAX;
+use hundi_ledger::money::Amount;
+use hundi_ledger::record::freeze::FreezeReason;
+use hundi_node::money::{decimals, parse_currency};
+
+/// A grant this close to expiry may have expired by the time a renewal is applied.
+const EXPIRY_MARGIN_SECONDS: u64 = 60;
+
+/// Returns the offline limit that a mandate allows now, before the day's spending.
+pub(crate) async fn limit(
+    app: &Service,
+    mandate: &Mandate,
+    funds: &OfflineFunds,
+) -> Result<u64, Problem> {
+    let (id, bound) = (mandate.id, mandate.policy.offline_bound());
+    if bound == 0
+        || !mandate.is_active()
+        || app.with_db(move |db| OFFLINE_STOPS.get(db, &id)).await?.is_some()
+    {
+        return Ok(0);
+    }
+    Ok(match mandate.kind {
+        Kind::Minor => bound,
+        Kind::Delegation if funds.devices.iter().any(|(_, it)| it.proof.is_some()) => 0,
+        Kind::Delegation => bound.min(bank_ceiling(app, mandate).await?),
+    })
+}
+
+/// Returns the bank's own bound on a delegate key: the highest limit that it has approved for a
+/// phone of either party. Customers cannot give each other more offline trust than they have.
+async fn bank_ceiling(app: &Service, mandate: &Mandate) -> Result<u64, Problem> {
+    let parties = [mandate.supervisor, mandate.spender].map(CustomerId);
+    let currency = parse_currency(&mandate.currency).map_err(Problem::internal)?;
+    let phones = app.bank.ask(move |bank| {
+        parties.map(|party| {
+            let mut keys = own_devices(bank, &[party]);
+            keys.retain(|key| {
+                bank.authors()
+                    .get(key)
+                    .is_some_and(|it| it.freeze.is_none() && it.currency == currency)
+            });
+            keys
+        })
+    });
+    let phones = phones.await?;
+    for phone in &phones[1] {
+        if integrity::restriction(app, *phone).await?.is_some() {
+            return Ok(0);
+        }
+    }
+    let approved = load_limits(app, Some(phones.concat()))
+        .await?
+        .into_iter()
+        .map(|(_, it)| it.limit.minor())
+        .max();
+    let major = app
+        .with_db_at(move |db, now| {
+            Ok(kyc_ceiling(db, parties[0], now)?.min(kyc_ceiling(db, parties[1], now)?))
+        })
+        .await?;
+    Ok(approved.unwrap_or(0).min(major.saturating_mul(10_u64.pow(decimals(currency)))))
+}
+
+/// Returns a customer's KYC cap in major units, or zero if they are paused, new or have a guardian.
+fn kyc_ceiling(db: &dyn Database, account: CustomerId, now: u64) -> Result<u64, StoreError> {
+    let key = holders::holder_of(db, &account)?
+        .map_or_else(|| format!("account:{account}"), |it| it.key());
+    let Some(customer) = load_customer(db, key, now)? else { return Ok(0) };
+    let rules = &customer.restrictions;
+    let is_barred = customer.is_paused
+        || rules.guardian.is_some()
+        || rules.guardianship.is_some()
+        || rules.pays_from.is_some_and(|from| from > now)
+        || holders::is_login_revoked(db, &account)?;
+    Ok(if is_barred { 0 } else { customer.payment_max().map_or(u64::MAX, Into::into) })
+}
+
+/// Applies a renewal within the device's mandate. Returns it unapplied if the device has none.
+pub(crate) async fn intercept(app: &Service, renewal: Input) -> Result<Option<Input>, Problem> {
+    let Input::Renew { author: key, standing, .. } = renewal else { return Ok(Some(renewal)) };
+    let device = app.bank.ask(move |bank| {
+        Some((bank.authors().get(&key)?.customer, delegate_mark::is_marked(bank, &key)))
+    });
+    let Some((account, is_marked)) = device.await?.filter(|_| !standing.limit.is_zero()) else {
+        return Ok(Some(renewal));
+    };
+    let mandate = app.with_db(move |db| match KEYS.get(db, &key.0)? {
+        Some(it) => Ok((true, mandates::find(db, &it.mandate)?)),
+        None if is_marked => Ok((true, None)),
+        None => Ok((false, mandates::guardianship(db, &account)?)),
+    });
+    match mandate.await? {
+        (_, Some(mandate)) => renew(app, &mandate, key, renewal).await.map(|()| None),
+        // A delegate key whose delegation was lost gets nothing.
+        (is_delegate_key, None) => Ok(Some(renewal).filter(|_| !is_delegate_key)),
+    }
+}
+
+async fn renew(
+    app: &Service,
+    mandate: &Mandate,
+    key: PublicKey,
+    mut renewal: Input,
+) -> Result<(), Problem> {
+    if !mandate.is_active() || mandate.policy.offline_bound() == 0 {
+        return Ok(());
+    }
+    let funds = OfflineFunds::load_reviewed(app, mandate).await?;
+    let Some((_, author)) = funds.devices.iter().find(|(it, _)| *it == key) else { return Ok(()) };
+    let (now, spent) = (app.clock.now(), enforce::spent_today(app, mandate).await?);
+    let left_today = mandate.policy.day_max_minor.map_or(u64::MAX, |cap| cap.saturating_sub(spent));
+    let top_up = limit(app, mandate, &funds).await?.min(left_today).saturating_sub(funds.unspent());
+    if top_up == 0 {
+        return Ok(());
+    }
+    let total =
+        amount(unspent(author, now.saturating_add(EXPIRY_MARGIN_SECONDS)).saturating_add(top_up))?;
+    if let (Kind::Delegation, Input::Renew { name, .. }) = (mandate.kind, &mut renewal) {
+        let (owner, delegate) = (mandate.supervisor, mandate.spender);
+        *name = Some(
+            app.with_db(move |db| {
+                Ok(via_name(
+                    &mandates::party(db, owner)?.name,
+                    &mandates::party(db, delegate)?.name,
+                ))
+            })
+            .await?,
+        );
+    }
+    // The reservation keeps concurrent online payments from using the same part of the daily cap.
+    let (id, attempt) = (mandate.id, random()?);
+    let debit = Debit { reference: attempt, minor: top_up, at: now };
+    if enforce::reserve_debit(app, mandate, &funds, (attempt, debit)).await?.is_err() {
+        return Ok(());
+    }
+    let issued = app.bank.handle_computed(move |bank| {
+        if let Input::Renew { standing, .. } = &mut renewal {
+            // A payment that settled meanwhile would make room for more than `top_up`.
+            standing.limit =
+                if funds.is_current(bank) { standing.limit.min(total) } else { Amount::ZERO };
+        }
+        renewal
+    });
+    let issued = issued.await;
+    app.with_db(move |db| mandate_spending::release(db, &id, attempt)).await?;
+    Ok(issued.map(drop)?)
+}
+
+/// Builds "Asha via Ravi". Long names are shortened, so that both always appear.
+fn via_name(owner: &str, delegate: &str) -> Text<NAME_BYTES_MAX> {
+    const VIA: &str = " via ";
+    let room = NAME_BYTES_MAX - VIA.len();
+    let owner = truncate(owner, room - delegate.len().min(room / 2));
+    truncate_name(&format!("{owner}{VIA}{}", truncate(delegate, room - owner.len())))
+}
+
+/// Brings a mandate's devices in line with it: freezes delegate keys that may no longer pay,
+/// reviews new payments, and renews limits. `is_requested` renews even for an absent device.
+pub(crate) async fn reconcile(app: &Service, id: Id, is_requested: bool) -> Result<(), Problem> {
+    projection::catch_up(app).await?;
+    let Some(mandate) = app.with_db(move |db| mandates::find(db, &id)).await? else {
+        return Ok(());
+    };
+    let mut active = OfflineFunds::load_reviewed(app, &mandate).await?.active();
+    if mandate.kind == Kind::Delegation {
+        let bound = Amount::new(mandate.policy.offline_bound()).unwrap_or(Amount::MAX);
+        let newest = active.pop_if(|_| mandate.is_active() && !bound.is_zero());
+        for author in std::mem::replace(&mut active, Vec::from_iter(newest)) {
+            app.bank
+                .handle(vec![
+                    Input::Freeze { author, reason: FreezeReason::Decision },
+                    Input::Bulletin,
+                ])
+                .await?;
+        }
+        if let Some(key) = newest {
+            // Declining the smallest amount declines every request for another limit.
+            let refused = amount(1)?;
+            app.with_journal(move |journal| {
+                journal.change_standing(&key, |it| {
+                    (it.limit, it.refused, it.asks, it.is_named) = (bound, refused, true, true)
+                })
+            })
+            .await?;
+        }
+    }
+    if active.is_empty() {
+        return Ok(());
+    }
+    for (key, standing) in load_limits(app, Some(active)).await? {
+        if is_requested {
+            renew(app, &mandate, key, build_renewal(app, key, standing, true).await?).await?;
+        }
+        app.monitor.renewals.schedule_check(key);
+    }
+    Ok(())
+}
+
+/// Rejects a one-off grant for a minor's phone, because it would ignore the guardian's policy.
+pub(super) async fn check_no_guardian(app: &Service, account: CustomerId) -> Result<(), Problem> {
+    if app.with_db(move |db| mandates::guardianship(db, &account)).await?.is_none() {
+        return Ok(());
+    }
+    let detail =
+        "a guardian's policy bounds this customer's offline payments: set a standing limit instead";
+    Err(Problem::conflict(detail).with_code("has-guardian"))
+}
+
+/// Rejects a delegate key where only the account owner's devices may appear.
+pub(crate) async fn check_not_delegate_key(app: &Service, key: PublicKey) -> Result<(), Problem> {
+    if app.bank.ask(move |bank| delegate_mark::is_marked(bank, &key)).await?
+        || app.with_db(move |db| KEYS.get(db, &key.0)).await?.is_some()
+    {
+        let detail = "a delegate's key can only pay offline, within the limit of its delegation: use another device";
+        return Err(Problem::forbidden(detail).with_code("delegate-key"));
+    }
+    Ok(())
+}

@@ -1,0 +1,163 @@
+//! Reviews offline payments after they reach the bank: logs each under its mandate, and reports
+//! those that break the policy. The payee is paid either way.
+
+use super::{changes, enforce};
+use crate::base::policy::Refusal;
+use crate::service::Service;
+use crate::service::error::Problem;
+use crate::storage::db::mandate_log::{self, Change, Entry, Spend};
+use crate::storage::db::mandates::{self, Id, Kind, Mandate};
+use crate::storage::db::{Database, mandate_spending};
+use crate::storage::journal::StoreError;
+use hundi_journal::account::CustomerId;
+use hundi_journal::event::Change as JournalChange;
+use hundi_journal::past::Topic;
+use hundi_journal::state::{Author, EntryState};
+use hundi_ledger::id::{BankNumber, Hash, PublicKey};
+use hundi_ledger::record::checkpoint::Outcome;
+use std::sync::Arc;
+
+const PAGE_EVENTS: usize = 16;
+/// Stands for a payee without an account here, who has no category or place and is on no list.
+const UNKNOWN_PAYEE: CustomerId = CustomerId([0; 16]);
+
+/// The reference under which an offline payment is logged.
+pub(crate) fn reference(entry: &Hash) -> Id {
+    std::array::from_fn(|at| entry.0[at])
+}
+
+/// Reviews a device's new payments. Safe to repeat, and to run on several gateways at once.
+pub(super) async fn review(
+    app: &Service,
+    mandate: &Mandate,
+    key: PublicKey,
+    author: &Author,
+) -> Result<(), Problem> {
+    for (arrived, entry) in unreviewed(app, mandate, key).await?.into_iter().rev() {
+        let header = &entry.header.header;
+        let device = entry.opened.map(|it| it.payee()).filter(|it| it.bank == app.number);
+        let payee =
+            app.bank.ask(move |bank| Some(bank.authors().get(&device?.key)?.customer)).await?;
+        if mandate.kind == Kind::Minor && payee == Some(author.customer) {
+            continue;
+        }
+        let spend = Spend {
+            reference: reference(&entry.claim.id),
+            minor: header.amount.minor(),
+            payee: payee.map(|it| it.0),
+            approval: None,
+        };
+        // The payer's clock is trusted only between the grant's issue and the payment's arrival.
+        let granted =
+            author.grants.get(&header.serial).map_or(arrived, |it| it.grant.not_before.into());
+        let signed = u64::from(header.time).max(granted).min(arrived);
+        // A payee that is hidden from the bank could be anybody, as with a voucher.
+        let payee = entry.opened.map(|_| payee.unwrap_or(UNKNOWN_PAYEE));
+        if let Err(refusal) = judge(app, mandate, (spend, payee), [granted, signed]).await? {
+            changes::record(app, mandate, Change::Violated(spend, refusal.code().to_owned()))
+                .await?;
+        }
+        // Last, because this marks the payment as reviewed.
+        changes::record(app, mandate, Change::Paid(spend)).await?;
+    }
+    Ok(())
+}
+
+/// Returns the payments after the last reviewed one with their arrival times, newest first.
+async fn unreviewed(
+    app: &Service,
+    mandate: &Mandate,
+    key: PublicKey,
+) -> Result<Vec<(u64, EntryState)>, Problem> {
+    let past = app.bank.ask(|bank| bank.past().clone()).await?;
+    let (id, network, bank, journal) =
+        (mandate.id, app.network, app.number, Arc::clone(&app.journal));
+    let since =
+        mandate.accepted_at_micros.filter(|_| mandate.kind == Kind::Minor).unwrap_or(0) / 1_000_000;
+    app.with_db_at(move |db, now| {
+        // An acceptance dated by a clock that was ahead must not exempt today's payments.
+        let since = if since > now { now.saturating_sub(hundi_risk::DAY) } else { since };
+        let page = |before| past.about(&network, &Topic::Author(key), before, PAGE_EVENTS);
+        let pages = std::iter::successors(Some(page(u64::MAX)), |it| Some(page(it.last()?.number)));
+        let mut found = Vec::new();
+        for event in pages.flatten().take_while(|it| it.at >= since) {
+            let (JournalChange::Paid { header, .. } | JournalChange::EntryReceived { header, .. }) =
+                &event.change
+            else {
+                continue;
+            };
+            let entry = header.header.id(&network);
+            if header.header.amount.is_zero() {
+                continue;
+            }
+            if mandate_spending::contains(db, &id, &reference(&entry))? {
+                break;
+            }
+            found.extend(
+                past.entry(&network, &entry)
+                    .filter(|it| is_spending(it, bank))
+                    .map(|it| (event.at, it)),
+            );
+        }
+        journal.sound().map(|()| found)
+    })
+    .await
+}
+
+/// False for rejected entries, recalls and refunds.
+fn is_spending(entry: &EntryState, bank: BankNumber) -> bool {
+    matches!(entry.standing.outcome(), None | Some(Outcome::Settled | Outcome::Contested))
+        && !entry.is_recall()
+        && entry.opened.is_none_or(|it| it.original(bank).is_none())
+}
+
+/// Checks a payment against the mandate as it was when the payment was signed.
+async fn judge(
+    app: &Service,
+    mandate: &Mandate,
+    (spend, payee): (Spend, Option<CustomerId>),
+    [granted, signed]: [u64; 2],
+) -> Result<Result<(), Refusal>, Problem> {
+    let current = mandate.clone();
+    let history = app.with_db(move |db| history_if_changed(db, &current, granted)).await?;
+    // A change dated in the future already applies.
+    if history.first().is_none_or(|it| it.at() > app.clock.now()) {
+        // The grant was sized to fit the daily cap.
+        return enforce::judge(app, mandate, payee, spend.minor, signed).await;
+    }
+    let mut then = Mandate { accepted_at_micros: None, ..mandate.clone() };
+    history
+        .iter()
+        .rev()
+        .filter(|it| it.at() <= signed)
+        .for_each(|it| mandates::replay(&mut then, it));
+    if then.accepted_at_micros.is_none() {
+        return Ok(Ok(()));
+    }
+    let verdict = enforce::judge(app, &then, payee, spend.minor, signed).await?;
+    let (id, day) = (mandate.id, enforce::day_of(app, signed));
+    let others = app
+        .with_db(move |db| mandate_spending::posted_except(db, &id, &day, &spend.reference))
+        .await?;
+    Ok(verdict.and(then.policy.check_caps(spend.minor, others)))
+}
+
+/// Returns all changes of state and policy, newest first, or none if the last was before `since`.
+fn history_if_changed(
+    db: &dyn Database,
+    mandate: &Mandate,
+    since: u64,
+) -> Result<Vec<Entry>, StoreError> {
+    let (mut history, mut before) = (Vec::new(), None);
+    loop {
+        let page = mandate_log::page(db, mandate, before)?;
+        let Some(last) = page.last() else { return Ok(history) };
+        before = Some(last.at_micros);
+        for entry in page {
+            if history.is_empty() && entry.at() < since {
+                return Ok(history);
+            }
+            history.extend(Some(entry).filter(|it| it.change.spend().is_none()));
+        }
+    }
+}

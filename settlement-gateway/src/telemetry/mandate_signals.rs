@@ -1,0 +1,54 @@
+//! Work queue of the offline policy job: the mandates whose devices have new entries.
+
+use hundi_journal::event::{Change, Event};
+use hundi_ledger::id::PublicKey;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use tokio::sync::Notify;
+
+type MandateId = [u8; 16];
+
+#[derive(Debug, Default)]
+pub(crate) struct MandateSignals {
+    state: Mutex<State>,
+    pub(crate) wake: Notify,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    watched: BTreeMap<PublicKey, MandateId>,
+    due: BTreeSet<MandateId>,
+}
+
+impl MandateSignals {
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Queues `mandate` whenever an entry of `device` arrives.
+    pub(crate) fn watch(&self, device: PublicKey, mandate: MandateId) {
+        self.state().watched.insert(device, mandate);
+    }
+
+    pub(crate) fn schedule(&self, mandates: impl IntoIterator<Item = MandateId>) {
+        self.state().due.extend(mandates);
+        self.wake.notify_one();
+    }
+
+    pub(crate) fn take(&self) -> BTreeSet<MandateId> {
+        std::mem::take(&mut self.state().due)
+    }
+
+    pub(crate) fn apply_events(&self, events: &[Event]) {
+        let State { watched, due } = &mut *self.state();
+        for event in events {
+            if let Change::Paid { header, .. } | Change::EntryReceived { header, .. } =
+                &event.change
+                && let Some(mandate) = watched.get(&header.header.author.key)
+            {
+                due.insert(*mandate);
+                self.wake.notify_one();
+            }
+        }
+    }
+}

@@ -1,0 +1,346 @@
+//! Policies offline: delegate keys, minors' phones, and the review of their payments.
+
+use crate::client::Api;
+use crate::desk::newcomers::join;
+use crate::gateway::{DAY, Running, advance, audited, balance, device, init, until};
+use hundi_ledger::id::Serial;
+use hundi_ledger::record::receipt::PayeeVerdict;
+use hundi_people::Person;
+use serde_json::{Value, json};
+
+const FUNDS: u64 = 1_000_000;
+const LIMIT: u64 = 10_000;
+/// The seeds of the phones, and of the first delegate key.
+const ASHA: u8 = 11;
+const RAVI: u8 = 12;
+const SHOP: u8 = 13;
+const KEY: u8 = 21;
+
+/// Asha supervises Ravi, who pays a shop.
+pub struct Family {
+    bank: Api,
+    public: Api,
+    accounts: [String; 3],
+    path: String,
+}
+
+fn number(value: &Value) -> u64 {
+    value.as_u64().unwrap()
+}
+
+pub fn caps(payment: u64, day: u64, offline: u64) -> Value {
+    json!({ "payment_max_minor": payment, "day_max_minor": day, "offline_max_minor": offline })
+}
+
+impl Family {
+    /// Creates the three customers. Only Asha's phone has an offline limit.
+    pub fn new(bank: &Api, public: &Api) -> Self {
+        let accounts = [("Asha", ASHA, LIMIT), ("Ravi", RAVI, 0), ("Shop", SHOP, 0)].map(
+            |(name, seed, limit)| {
+                let invited = bank.ok(
+                    "/v1/invitations",
+                    &json!({ "name": name, "limit_minor": limit, "fund_minor": FUNDS }),
+                );
+                let digits = join(bank, public, &invited, seed).2;
+                bank.ok("/v1/invitations/confirm", &json!({ "digits": digits }))["account"]
+                    .as_str()
+                    .unwrap()
+                    .to_owned()
+            },
+        );
+        Self { bank: bank.clone(), public: public.clone(), accounts, path: String::new() }
+    }
+
+    fn signed(&self, seed: u8, path: &str, about: &str) -> (u16, Value) {
+        let (phone, at) =
+            (device(&self.bank, seed), number(&self.public.read("/v1/bank")["now_ms"]) / 1_000);
+        let signature = phone.inquire(self.public.base(), about, at).to_string();
+        let mut query =
+            json!({ "author": phone.author.to_string(), "at": at, "signature": signature });
+        if about != "login" {
+            query["about"] = json!(about);
+        }
+        self.public.post(path, &query)
+    }
+
+    fn login(&self, seed: u8) -> Api {
+        let (status, login) = self.signed(seed, "/v1/logins/device", "login");
+        assert_eq!(status, 200, "{login}");
+        self.public.with_token(login["token"].as_str().unwrap())
+    }
+
+    pub fn link(&mut self, kind: &str, policy: &Value) {
+        let invited = self
+            .login(ASHA)
+            .ok(&format!("/v1/{kind}"), &json!({ "to": self.accounts[1], "policy": policy }));
+        self.path = format!("/v1/{kind}/{}", invited["id"].as_str().unwrap());
+        self.act(RAVI, "accept");
+    }
+
+    fn id(&self) -> &str {
+        self.path.rsplit('/').next().unwrap()
+    }
+
+    fn act(&self, who: u8, action: &str) -> Value {
+        self.login(who).ok(&format!("{}/{action}", self.path), &json!({}))
+    }
+
+    fn set_policy(&self, policy: &Value) -> Value {
+        self.login(ASHA).ok(&format!("{}/policy", self.path), &json!({ "policy": policy }))
+    }
+
+    fn set_limit(&self, key: &Person) -> (u16, Value) {
+        self.bank
+            .post("/v1/limits", &json!({ "author": key.author.to_string(), "limit_minor": LIMIT }))
+    }
+
+    fn invitation(&self, who: u8) -> Value {
+        let id = self.id();
+        self.login(who).post(&format!("/v1/delegations/{id}/offline-key"), &json!({})).1
+    }
+
+    fn redeem(&self, invitation: &Value, seed: u8) -> Value {
+        let secret = invitation["invitation"].as_str().unwrap_or_else(|| panic!("{invitation}"));
+        join(&self.bank, &self.public, &json!({ "url": format!("#join={secret}") }), seed).1
+    }
+
+    pub fn enrol(&self) -> Person {
+        assert_eq!(self.redeem(&self.invitation(RAVI), KEY), json!({ "confirmed": true }));
+        device(&self.bank, KEY)
+    }
+
+    fn grants(&self, key: &Person) -> Value {
+        self.bank.read(&format!("/v1/grants/{}", key.author))
+    }
+
+    /// Signs away up to `wanted` under every grant that the bank would honour. Returns the amount.
+    fn spend(&self, key: &mut Person, wanted: u64, outbox: &mut Vec<Vec<u8>>) -> u64 {
+        let (shop, mut spent) = (device(&self.bank, SHOP), 0);
+        for grant in self.grants(key)["grants"].as_array().unwrap() {
+            let serial = Serial(number(&grant["serial"]).try_into().unwrap());
+            let minor = (number(&grant["limit_minor"]) - key.log.spent_total(serial).minor())
+                .min(wanted - spent);
+            if minor > 0 && key.log.last().is_none_or(|last| last.serial <= serial) {
+                outbox.push(key.pay_under(serial.0, &shop, minor).item);
+                spent += minor;
+            }
+        }
+        spent
+    }
+
+    fn pay_offline(&self, key: &mut Person, minor: u64) {
+        let mut outbox = Vec::new();
+        assert_eq!(self.spend(key, minor, &mut outbox), minor);
+        self.bank.submit(&outbox);
+    }
+
+    fn pay_online(&self, ravi: &Api, key: &str, minor: u64) -> bool {
+        let mut order = json!({ "to": self.accounts[2], "amount_minor": minor });
+        if self.path.contains("delegations") {
+            order["delegation"] = json!(self.id());
+        }
+        ravi.move_by(key, "/v1/payments", &order).0 == 200
+    }
+
+    fn wait_for_spent(&self, minor: u64) -> Value {
+        until(&self.login(ASHA), &self.path, |it| it["spent_today_minor"] == minor)
+    }
+
+    /// Asserts that the delegate key cannot act as Asha.
+    pub fn assert_key_is_not_the_owners(&self, bank: &Api) {
+        let family = Self {
+            bank: bank.clone(),
+            public: self.public.clone(),
+            accounts: self.accounts.clone(),
+            path: String::new(),
+        };
+        let key = device(bank, KEY);
+        // A restore may have lost the enrolment.
+        let refusal =
+            if bank.get(&format!("/v1/grants/{}", key.author)).0 == 404 { 401 } else { 403 };
+        assert_eq!(family.signed(KEY, "/v1/logins/device", "login").0, refusal);
+        for query in [
+            "",
+            "/payments",
+            "/requests",
+            "/limit",
+            "/vouchers",
+            "/lost",
+            "/contacts",
+            "/push",
+            "/integrity",
+        ] {
+            assert_eq!(
+                family.signed(KEY, &format!("/v1/account{query}"), "").0,
+                refusal,
+                "{query}"
+            );
+        }
+        let grant = json!({ "account": self.accounts[0], "author": key.author.to_string(), "limit_minor": 1 });
+        assert_eq!(bank.post("/v1/grants", &grant).1["code"], "delegate-key");
+        assert_eq!(family.set_limit(&key).1["code"], "delegate-key");
+    }
+}
+
+async fn run(test: impl FnOnce(Family) + Send + 'static) {
+    let dir = tempfile::tempdir().unwrap();
+    let (gateway, public) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
+    gateway.with(move |bank| test(Family::new(bank, &public))).await;
+    gateway.with(audited).await;
+    gateway.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_the_delegate_enrols_a_key_and_only_within_every_bound() {
+    run(|mut family| {
+        family.link("delegations", &caps(2_000, 5_000, 0));
+        assert_eq!(family.invitation(RAVI)["code"], "no-offline-limit");
+        for (policy, limit) in
+            [(caps(FUNDS, FUNDS, FUNDS), LIMIT), (caps(2_000, 5_000, 3_000), 2_000)]
+        {
+            assert_eq!(family.set_policy(&policy)["offline"]["limit_minor"], limit);
+        }
+        assert_eq!(family.invitation(ASHA)["code"], "not-spender");
+        assert_eq!(family.invitation(SHOP)["code"], "no-mandate");
+        assert_eq!(family.redeem(&family.invitation(RAVI), ASHA)["code"], "key-in-use");
+        let expired = family.invitation(RAVI);
+        advance(&family.bank, 601);
+        assert_eq!(family.redeem(&expired, KEY)["code"], "no-invitation");
+
+        let first = family.enrol();
+        family.assert_key_is_not_the_owners(&family.bank);
+        let voucher = json!({ "amount_minor": 100, "bound_to": first.author.to_string() });
+        assert_eq!(
+            family.login(ASHA).move_by("v", "/v1/vouchers", &voucher).1["code"],
+            "no-device"
+        );
+
+        // A second key replaces the first, whose money still counts.
+        let invitation = family.invitation(RAVI);
+        for _retry in 0..2 {
+            assert_eq!(family.redeem(&invitation, KEY + 1)["confirmed"], true);
+        }
+        assert_eq!(family.redeem(&invitation, KEY + 2)["code"], "no-invitation");
+        assert_eq!(family.grants(&first)["frozen"], "decision");
+        assert_eq!(balance(&family.bank, &family.accounts[0]), FUNDS - LIMIT - 2_000);
+        assert_eq!(family.wait_for_spent(0)["left_today_minor"], 3_000);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_delegate_revoked_while_offline_pays_the_shop_and_the_rest_returns() {
+    run(|mut family| {
+        family.link("delegations", &caps(2_000, 5_000, 2_000));
+        let (mut key, shop, [asha, _, till]) =
+            (family.enrol(), device(&family.bank, SHOP), &family.accounts);
+        family.act(ASHA, "revoke");
+        assert_eq!(family.grants(&key)["frozen"], "decision");
+        assert_eq!(family.invitation(RAVI)["code"], "no-offline-limit");
+        let paid = key.pay(&shop, 700);
+        family.bank.submit(&[shop.receipt(&paid, PayeeVerdict::Accepted), paid.item]);
+        assert_eq!(balance(&family.bank, till), FUNDS + 700);
+        assert_eq!(family.wait_for_spent(700)["offline"]["reserved_minor"], 1_300);
+        for reader in [ASHA, SHOP] {
+            let via =
+                &family.signed(reader, "/v1/account/payments", "limit=1").1["payments"][0]["via"];
+            assert_eq!([&via["owner_name"], &via["delegate_name"]], ["Asha", "Ravi"]);
+        }
+        advance(&family.bank, 11 * DAY);
+        until(&family.login(ASHA), &family.path, |it| it["offline"]["reserved_minor"] == 0);
+        let account = family.bank.read(&format!("/v1/accounts/{asha}"));
+        assert_eq!(
+            number(&account["balance_minor"]) + number(&account["reserved_minor"]),
+            FUNDS - 700
+        );
+        assert_eq!(family.grants(&key)["grants"][1]["reserved_minor"], 0);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_violation_is_paid_and_logged_and_stops_renewal_until_the_policy_is_saved() {
+    run(|mut family| {
+        let mut phone = device(&family.bank, RAVI);
+        family.link("minors", &json!({ "allow_categories": ["education"] }));
+        assert_eq!(family.set_limit(&phone).0, 200);
+        assert_eq!(family.wait_for_spent(0)["offline"]["reserved_minor"], 0);
+        let grant = json!({ "account": family.accounts[1], "author": phone.author.to_string(), "limit_minor": 1 });
+        assert_eq!(family.bank.post("/v1/grants", &grant).1["code"], "has-guardian");
+
+        let policy = json!({ "allow_categories": ["education"], "offline_max_minor": 1_000 });
+        family.set_policy(&policy);
+        family.pay_offline(&mut phone, 1_000);
+        family.set_limit(&phone);
+        let offline = &family.wait_for_spent(1_000)["offline"];
+        assert_eq!(offline["stopped_for"], "policy-payee-not-allowed");
+        assert_eq!(offline["reserved_minor"], 0);
+        assert_eq!(balance(&family.bank, &family.accounts[2]), FUNDS + 1_000);
+        let log = family.login(ASHA).read(&format!("{}/log", family.path));
+        assert_eq!(log["entries"].as_array().unwrap().iter().filter(|it| it["type"] == "violated").count(), 2);
+        assert!(number(&family.set_policy(&policy)["offline"]["reserved_minor"]) > 0);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn earlier_grants_do_not_block_online_payments_and_are_judged_by_earlier_rules() {
+    run(|mut family| {
+        let mut phone = device(&family.bank, RAVI);
+        family.set_limit(&phone);
+        advance(&family.bank, 5);
+        family.link("minors", &caps(500, 1_000, 0));
+        let ravi = family.login(RAVI);
+        assert!(family.pay_online(&ravi, "first", 300));
+        // The phone's clock dates this before the guardianship.
+        family.pay_offline(&mut phone, 600);
+        assert!(!family.pay_online(&ravi, "second", 101));
+        assert_eq!(family.wait_for_spent(900)["offline"]["stopped_for"], Value::Null);
+    })
+    .await;
+}
+
+/// Mixes online payments, offline payments, late syncs and forced renewals, partly concurrent.
+fn spend_at_random(mut family: Family, kind: &str) {
+    const PAYMENT_CAP: u64 = 1_200;
+    const DAY_CAP: u64 = 4_000;
+    let policy = caps(PAYMENT_CAP, DAY_CAP, 2_000);
+    family.link(kind, &policy);
+    let mut key = if kind == "minors" { device(&family.bank, RAVI) } else { family.enrol() };
+    family.set_limit(&key);
+    let (mut outbox, mut total) = (Vec::new(), 0);
+    for day in 0..3 {
+        let (ravi, mut online, mut offline) = (family.login(RAVI), 0, 0);
+        for step in 0..6 {
+            let name = format!("{kind}-{day}-{step}");
+            let dice = blake3::hash(name.as_bytes()).as_bytes().map(u64::from);
+            let signed = family.spend(&mut key, dice[0] * 10, &mut outbox);
+            assert!(signed <= PAYMENT_CAP, "{name}");
+            offline += signed;
+            std::thread::scope(|scope| {
+                scope.spawn(|| family.set_policy(&policy));
+                if dice[1] > 64 && !outbox.is_empty() {
+                    scope.spawn(|| family.bank.submit(&std::mem::take(&mut outbox)));
+                }
+                let minor = 1 + dice[2] * 3;
+                online += u64::from(family.pay_online(&ravi, &name, minor)) * minor;
+            });
+        }
+        offline += family.spend(&mut key, u64::MAX, &mut outbox);
+        assert!(online + offline <= DAY_CAP, "day {day}: {online} online, {offline} offline");
+        total += online + offline;
+        advance(&family.bank, DAY);
+    }
+    for item in outbox {
+        family.bank.submit(&[item]);
+    }
+    assert!(total > DAY_CAP, "the cap starts anew each day");
+    assert_eq!(balance(&family.bank, &family.accounts[2]), FUNDS + total);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_mix_of_online_and_offline_payments_exceeds_the_caps() {
+    for kind in ["delegations", "minors"] {
+        run(move |family| spend_at_random(family, kind)).await;
+    }
+}
