@@ -547,6 +547,7 @@ impl Application {
         intakes.spawn(crate::service::system::crashes::run(Arc::clone(&shared)));
         intakes.spawn(crate::service::events::feed::live::run(Arc::clone(&shared)));
         intakes.spawn(crate::jobs::webhook_delivery::run(Arc::clone(&shared)));
+        intakes.spawn(crate::service::events::family::digest::run(Arc::clone(&shared)));
         intakes.spawn(crate::jobs::web_push::run(Arc::clone(&shared)));
         intakes.spawn(public::purge_group_board(Arc::clone(&shared)));
         let stopped = Arc::new(Notify::new());

@@ -69,6 +69,7 @@ pub(crate) async fn start(node: &Arc<Node>, device: &Arc<Device>, listener: List
         tokio::select! {
             () = follow_payments(&node, &device, listener) => {}
             () = follow_bank(&node, &device) => {}
+            () = follow_family(&node, &device) => {}
         }
     });
 }
@@ -99,6 +100,33 @@ async fn follow_bank(node: &Node, device: &Device) {
         last_report = report;
         sleep(TICK).await;
     }
+}
+
+/// Keeps a long poll open while the wallet is closed, because somebody waits for each approval.
+async fn follow_family(node: &Node, device: &Device) {
+    loop {
+        let (mut cursor, mut pause) = (None, TICK);
+        while !node.facts().foreground && device.bank.is_online() {
+            cursor = poll_family(node, device, cursor).await;
+            if cursor.is_none() {
+                pause = POLL_INTERVAL;
+                break;
+            }
+        }
+        sleep(pause).await;
+    }
+}
+
+/// Shows new notices about delegates and minors. Returns the next cursor, if the customer has any.
+async fn poll_family(node: &Node, device: &Device, after: Option<String>) -> Option<String> {
+    if !Preferences::load(&node.settings.dir).wants_any() {
+        return None;
+    }
+    let query = json!({ "about": after.map(|it| format!("after={it}")) });
+    let view = device.api.call("/v1/account/family", Some(query)).await.ok()?;
+    let since = lock(&device.background.state).since;
+    notify(node, device, notifications::of_family(&view, since));
+    view["cursor"].as_str().map(str::to_owned)
 }
 
 /// Sends the integrity signals. Returns whether the bank accepted the report.
@@ -161,6 +189,7 @@ async fn round(node: &Node, device: &Device) {
             device.bank.reconnect();
         }
         poll_account(node, device).await;
+        poll_family(node, device, None).await;
     }
     loop {
         sleep(ROUND_STEP).await;

@@ -43,12 +43,17 @@ impl Preferences {
     }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Debug, PartialEq, Eq, Clone)]
 enum Kind {
     Received,
     Requested,
     FailedIn,
     FailedOut,
+    /// About a delegate or a minor. `title` is a key of the wallet's words.
+    Family {
+        title: String,
+        payee: Option<String>,
+    },
 }
 
 pub(crate) struct Notice {
@@ -107,6 +112,18 @@ pub(crate) fn of_requests(requests: &Requests, since: u64) -> Vec<Notice> {
     notices.collect()
 }
 
+/// The notices since a Unix time in a response of `/v1/account/family`.
+pub(crate) fn of_family(view: &Value, since: u64) -> Vec<Notice> {
+    let all = view["notices"].as_array().into_iter().flatten();
+    let notices = all.filter(|it| it["at"].as_u64() >= Some(since)).filter_map(|it| {
+        let text = |field: &str| it[field].as_str().map(str::to_owned);
+        let kind = Kind::Family { title: format!("note-{}", text("what")?), payee: text("payee") };
+        let sum = sum(it["amount_minor"].as_u64()?, &text("currency")?)?;
+        Some(Notice { id: text("id")?, kind, sum, name: text("name") })
+    });
+    notices.collect()
+}
+
 /// An amount as a voice can read it.
 fn sum(minor: u64, code: &str) -> Option<String> {
     let currency = money::parse_currency(code).ok()?;
@@ -121,18 +138,20 @@ impl Notice {
         let languages = WALLET.languages();
         let chosen = languages.iter().find(|(tag, _)| *tag == preferences.language);
         let (language, words) = chosen.or(languages.first())?;
-        let (title, text) = match self.kind {
+        let (title, text) = match &self.kind {
             Kind::Received => ("note-came", "from"),
             Kind::Requested => ("asks", "note-open"),
             Kind::FailedIn => ("note-refused", "from"),
             Kind::FailedOut => ("note-refused", "to"),
+            Kind::Family { title, .. } => (title.as_str(), "to"),
         };
+        let other = if let Kind::Family { payee, .. } = &self.kind { payee } else { &self.name };
         // A shopkeeper takes any spoken amount for money received.
         let speak = preferences.speak && self.kind == Kind::Received;
         let event = json!({
             "id": self.id,
-            "title": self.fill(words, title)?,
-            "text": self.fill(words, if self.name.is_some() { text } else { "note-open" })?,
+            "title": self.fill(words, title, self.name.as_deref())?,
+            "text": self.fill(words, if other.is_some() { text } else { "note-open" }, other.as_deref())?,
             "language": language,
             "show": preferences.notify,
             "speak": speak,
@@ -140,8 +159,8 @@ impl Notice {
         (preferences.notify || speak).then(|| json!({ "notify": event }))
     }
 
-    fn fill(&self, words: &Words, key: &str) -> Option<String> {
-        let name = self.name.as_deref().unwrap_or_default();
+    fn fill(&self, words: &Words, key: &str, name: Option<&str>) -> Option<String> {
+        let name = name.unwrap_or_default();
         Some(words.get(key)?.replace("{sum}", &self.sum).replace("{name}", name))
     }
 }
@@ -163,10 +182,22 @@ mod tests {
     }
 
     #[test]
+    fn a_family_notice_names_spender_and_payee() {
+        let view = json!({ "notices": [{
+            "what": "family-asked", "id": "a", "at": 7, "name": "Ravi", "payee": "Tea",
+            "amount_minor": 500, "currency": "INR",
+        }] });
+        let preferences = Preferences { notify: true, ..Preferences::default() };
+        let event = &of_family(&view, 7)[0].event(&preferences).unwrap()["notify"];
+        assert_eq!([&event["title"], &event["text"]], ["Ravi asks to pay ₹5", "to Tea"]);
+        assert!(of_family(&view, 8).is_empty());
+    }
+
+    #[test]
     fn only_received_money_is_spoken() {
         assert_eq!(event(Kind::Received, "hi", false).unwrap()["notify"]["language"], "hi");
         for kind in [Kind::Requested, Kind::FailedIn, Kind::FailedOut] {
-            assert_eq!(event(kind, "hi", false), None);
+            assert_eq!(event(kind.clone(), "hi", false), None);
             assert_eq!(event(kind, "hi", true).unwrap()["notify"]["speak"], false);
         }
     }

@@ -97,6 +97,7 @@ pub(crate) fn router(public: Arc<PublicListener>) -> Router {
         .route("/v1/account", post(account::account))
         .route("/v1/account/payments", post(account::payments))
         .route("/v1/account/requests", post(account::requests))
+        .route("/v1/account/family", post(account::family))
         .route("/v1/account/limit", post(account::limit))
         .route("/v1/account/vouchers", post(account::vouchers))
         .route("/v1/account/login", post(logins::by_code))

@@ -6,10 +6,9 @@
 use crate::base::clock::Clock;
 use crate::dto::events::Event;
 use crate::service::error::Problem;
+use crate::service::events::family::{is_family_event, notices};
 use crate::service::events::feed::{self, EVENTS_MAX, EventFilter};
-use crate::service::events::push::{
-    PushPayload, build_payload, encode_public_key, encryption_keys, signer,
-};
+use crate::service::events::push::{build_payload, encode_public_key, encryption_keys, signer};
 use crate::service::events::webhook_client;
 use crate::service::{Service, parse, secret};
 use crate::storage::db::Database;
@@ -17,7 +16,7 @@ use crate::storage::db::push::{SENDER, SINGLETON_ID, Sender, WALLETS, Wallet};
 use data_encoding::BASE64URL_NOPAD;
 use hundi_journal::account::CustomerId;
 use hundi_ledger::id::AuthorId;
-use serde_json::json;
+use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
@@ -47,7 +46,7 @@ const PADDING_BYTES: usize = 512;
 /// Pending notifications and retry state of one wallet.
 struct Queue {
     wallet: Wallet,
-    notes: VecDeque<PushPayload>,
+    notes: VecDeque<Value>,
     failures: usize,
     next_try: Instant,
 }
@@ -159,6 +158,8 @@ impl Pusher {
             for account in event.accounts.iter().filter(|it| subscribed.contains(*it)) {
                 match account_notifications(&app, event, account).await {
                     Err(problem) if problem.is_server_error() => return Err(problem),
+                    // These were claimed individually, whichever gateway advances the cursor.
+                    Ok(found) if is_family_event(event) => self.enqueue(found),
                     found => notes.extend(found.into_iter().flatten()),
                 }
             }
@@ -166,9 +167,14 @@ impl Pusher {
         let moved = Sender { after: part.next.to_string(), by: secret()?, ..sender.clone() };
         let by = moved.by.clone();
         let stored = app.with_db(move |db| SENDER.swap(db, SINGLETON_ID, &sender, &moved)).await?;
-        for (wallet, note) in
-            notes.into_iter().filter(|_| stored.as_ref().is_some_and(|it| it.by == by))
-        {
+        if stored.is_some_and(|it| it.by == by) {
+            self.enqueue(notes);
+        }
+        Ok(part.more)
+    }
+
+    fn enqueue(&mut self, notes: Vec<(Wallet, Value)>) {
+        for (wallet, note) in notes {
             let new = || Queue {
                 wallet: wallet.clone(),
                 notes: VecDeque::new(),
@@ -177,7 +183,6 @@ impl Pusher {
             };
             self.waiting.entry(wallet.author.clone()).or_insert_with(new).add(note);
         }
-        Ok(part.more)
     }
 }
 
@@ -193,15 +198,25 @@ async fn account_notifications(
     app: &Service,
     event: &Event,
     account: &str,
-) -> Result<Vec<(Wallet, PushPayload)>, Problem> {
+) -> Result<Vec<(Wallet, Value)>, Problem> {
     let account = parse(account, "account")?;
-    let Some(note) = build_payload(app, event, account).await? else { return Ok(Vec::new()) };
+    let notes: Vec<Value> = if is_family_event(event) {
+        notices::take_unpushed(app, account, event.at).await?.iter().map(|it| json!(it)).collect()
+    } else {
+        build_payload(app, event, account).await?.iter().map(|it| json!(it)).collect()
+    };
+    if notes.is_empty() {
+        return Ok(Vec::new());
+    }
     let wallets = app.with_db(move |db| WALLETS.about(db, &account.0)).await?;
-    Ok(wallets.into_iter().map(|wallet| (wallet, note.clone())).collect())
+    Ok(wallets
+        .iter()
+        .flat_map(|wallet| notes.iter().map(move |note| (wallet.clone(), note.clone())))
+        .collect())
 }
 
 impl Queue {
-    fn add(&mut self, note: PushPayload) {
+    fn add(&mut self, note: Value) {
         // A new notification resets the backoff, since the push service may have recovered.
         (self.failures, self.next_try) = (0, self.next_try.min(Instant::now()));
         self.notes.push_back(note);
@@ -236,7 +251,7 @@ async fn post_one(
     agent: &Agent,
     signer: &SigningKey,
     wallet: &Wallet,
-    note: &PushPayload,
+    note: &Value,
 ) -> Result<PushOutcome, Problem> {
     // Recheck just before sending: since the notification was queued, the phone may have been
     // blocked as lost or stolen, or the customer may have unsubscribed.

@@ -1,5 +1,6 @@
 //! The event feed, webhooks and push notifications.
 
+pub(crate) mod family;
 pub(crate) mod feed;
 pub(crate) mod push;
 pub(crate) mod webhook_client;

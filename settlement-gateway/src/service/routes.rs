@@ -126,7 +126,10 @@ pub(crate) static CUSTOMER_COMMANDS: LazyLock<Vec<Command<CurrentCustomer>>> =
                     sweep_rules::commands(),
                 ],
             ),
-            ("Delegates and minors", vec![mandates::commands()]),
+            (
+                "Delegates and minors",
+                vec![mandates::commands(), super::events::family::digest::commands()],
+            ),
             ("Vouchers", vec![customer_issued::commands()]),
             ("Reports", vec![consents::commands(), views::commands()]),
             ("Events", vec![feed::commands(), webhooks::commands(AccessLevel::OwnerOrApiKey)]),

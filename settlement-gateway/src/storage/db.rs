@@ -18,6 +18,7 @@ pub(crate) mod customer_details;
 pub(crate) mod delegate_keys;
 pub(crate) mod devices;
 pub(crate) mod erase;
+pub(crate) mod family_notices;
 pub(crate) mod feed;
 pub(crate) mod group_board;
 pub(crate) mod guardians;

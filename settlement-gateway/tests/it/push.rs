@@ -1,5 +1,7 @@
 //! Closed wallets are told, by a stand-in for a browser's push service.
 
+mod family;
+
 use crate::client::Api;
 use crate::counter::customer;
 use crate::events::{all, text};

@@ -12,6 +12,7 @@ use crate::dto::vouchers::ClaimResponses;
 use crate::service::accounts::trial_balance::available_balance;
 use crate::service::customers::devices;
 use crate::service::error::Problem;
+use crate::service::events::family::{self, FamilyQuery, FamilyView};
 use crate::service::events::push::{self, SubscriptionAction};
 use crate::service::input::{Body, query};
 use crate::service::offline::grants::freeze_lost;
@@ -149,6 +150,23 @@ pub(super) async fn requests(
 ) -> Result<Json<Requests>, Problem> {
     let (_, customer) = authenticate_device(&public, &signed_query).await?;
     requests::list_payable(&public.app, customer).await.map(Json)
+}
+
+/// Returns the customer's mandates, approvals and notices. If `about` holds `after=CURSOR`, first
+/// waits for a change.
+pub(super) async fn family(
+    State(public): PublicState,
+    Body(signed_query): Body<SignedQuery>,
+) -> Result<Json<FamilyView>, Problem> {
+    let (_, customer) = authenticate_device(&public, &signed_query).await?;
+    let FamilyQuery { after } =
+        query(signed_query.about.as_deref().unwrap_or_default().as_bytes())?;
+    if let Some(after) = after {
+        family::wait(&public.app, customer, after.parse()?).await;
+        // The phone may have been reported lost during the wait.
+        authenticate_device(&public, &signed_query).await?;
+    }
+    family::view(&public.app, customer).await.map(Json)
 }
 
 /// Explains how the device's offline limit was determined.

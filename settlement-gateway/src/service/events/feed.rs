@@ -44,13 +44,19 @@ pub(crate) const RESTORED: &str = "books.restored";
 
 /// All event types that a webhook can subscribe to.
 #[rustfmt::skip]
-pub(crate) const TYPES: [&str; 37] = [
+pub(crate) const TYPES: [&str; 64] = [
     "payment.settled", "payment.rejected", "payment.contested", "payment.provisional", "payment.returned",
     "payment.held", "payment.released", "payment.declined", "payment.withdrawn", "payment.expired",
     "refund.settled", "refund.rejected", "refund.contested", "refund.provisional", "refund.returned",
     "request.created", "request.paid", "request.declined", "request.withdrawn", "share.held", "rule.applied",
     "cash.in", "cash.out", "cash.corrected", "account.opened", "device.added", "device.frozen",
     "limit.granted", "limit.released", "review.opened", "review.closed", "clearing.taken", "clearing.paid",
+    "delegation.invited", "delegation.accepted", "delegation.declined", "delegation.suspended", "delegation.resumed",
+    "delegation.revoked", "delegation.policy_changed", "delegation.paid", "delegation.refused", "delegation.violated",
+    "minor.invited", "minor.accepted", "minor.declined", "minor.suspended", "minor.resumed",
+    "minor.revoked", "minor.policy_changed", "minor.paid", "minor.refused", "minor.violated",
+    "approval.requested", "approval.approved", "approval.declined", "approval.cancelled",
+    "approval.expired", "approval.failed", "digest.ready",
     "voucher.issued", "voucher.again", "books.posted", RESTORED,
 ];
 

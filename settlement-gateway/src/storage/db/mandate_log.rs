@@ -6,7 +6,7 @@ use super::Database;
 use super::collections::Collection;
 use super::mandates::{Id, Mandate, derive_id};
 use super::payment_approvals::Decision;
-use super::rows::SqlStatement;
+use super::rows::{SqlStatement, Value};
 use crate::base::policy::Policy;
 use crate::dto::mandates::Suspension;
 use crate::storage::journal::StoreError;
@@ -110,6 +110,14 @@ impl Entry {
 
 fn key(mandate: &Id, at_micros: u64, tie_breaker: Id) -> Vec<u8> {
     [&mandate[..], &(!at_micros).to_be_bytes(), &tie_breaker].concat()
+}
+
+/// Returns the newest 40 entries. Cheaper than [`page`], because open wallets poll it.
+pub(crate) fn recent(db: &dyn Database, mandate: &Mandate) -> Result<Vec<Entry>, StoreError> {
+    const RECENT: &str = "SELECT body FROM drawer WHERE kind = 'mandate log' AND id > $1 AND id <= $2 ORDER BY id LIMIT 40";
+    let range = vec![mandate.id.into(), Value::Bytes(key(&mandate.id, 0, [u8::MAX; 16]))];
+    let rows = db.select(&(RECENT, range))?.into_iter();
+    rows.filter_map(|mut row| row.text()).map(|text| LOG.read(&text)).collect()
 }
 
 /// Returns a page of entries older than `before` (Unix microseconds), newest first.

@@ -16,7 +16,7 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::EscrowId;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) type Id = [u8; 16];
 
@@ -112,6 +112,18 @@ pub(crate) fn of_accounts(
     ids.sort_unstable();
     ids.dedup();
     MANDATES.about_any(db, &ids)
+}
+
+/// Lists the accounts that have ever supervised an accepted mandate.
+pub(crate) fn supervisors(db: &dyn Database) -> Result<BTreeSet<Id>, StoreError> {
+    let (mut found, mut page) = (BTreeSet::new(), MANDATES.after(db, &[])?);
+    while let Some((last, _)) = page.last() {
+        found.extend(
+            page.iter().filter_map(|(_, it)| it.accepted_at_micros.and(Some(it.supervisor))),
+        );
+        page = MANDATES.after(db, last)?;
+    }
+    Ok(found)
 }
 
 /// Returns the guardianship in force over the person who owns `account`. If a merge left several,

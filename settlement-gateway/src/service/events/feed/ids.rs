@@ -19,7 +19,7 @@ use hundi_ledger::codec::encode;
 /// Event types whose webhook id comes from their feed position, because they have no unique key of
 /// their own. That is safe because recovery from a backup never re-creates them at another
 /// position.
-const BY_CURSOR: [&str; 3] = [RESTORED, "review.closed", "voucher.again"];
+const BY_CURSOR: [&str; 5] = [RESTORED, "review.closed", "voucher.again", "delegation", "minor"];
 /// Event types that can recur for one subject, such as a device. Their webhook ids include a
 /// distinguishing detail, such as a serial number, so that receivers do not drop them as
 /// duplicates.
@@ -54,7 +54,7 @@ fn id(
     // upgrade to storage format 2. Do so for events recovered after a restore too: an old backup is
     // upgraded again, possibly after they are recovered, and their ids must not change.
     let is_stable = books.format_since.is_some_and(|since| number >= since || event.recovered);
-    if !is_stable || BY_CURSOR.contains(&&*event.kind) {
+    if !is_stable || BY_CURSOR.iter().any(|it| super::matches_type(&event.kind, it)) {
         return Ok(format!("{prefix}_{}", event.cursor));
     }
     let (mut detail, mut repeats) = (Vec::new(), 0);

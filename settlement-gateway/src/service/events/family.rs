@@ -1,0 +1,98 @@
+//! A wallet's view of its delegations and guardianships, served as a long poll so that approval
+//! requests and their answers arrive at once.
+
+pub(crate) mod digest;
+pub(crate) mod notices;
+
+use super::feed::cursor::StartPosition;
+use super::feed::live::Subscriber;
+use super::feed::{self, EventFilter, RESTORED, matches_type};
+use crate::dto::events::Event;
+use crate::dto::mandates::{ApprovalResponse, MandateResponse, Role};
+use crate::service::error::Problem;
+use crate::service::mandates::approvals;
+use crate::service::safety::projection;
+use crate::service::{Service, mandates};
+use crate::storage::db::mandates::{of_accounts, person_accounts};
+use hundi_journal::account::CustomerId;
+use notices::FamilyNotice;
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::{sleep, timeout};
+
+/// Shorter than the 20 seconds after which a wallet abandons a request.
+const WAIT_MAX: Duration = Duration::from_secs(15);
+/// Paces wallets that cannot subscribe to the feed, for example at the connection limit.
+const FALLBACK_WAIT: Duration = Duration::from_secs(2);
+/// How long an approval stays in the view, in seconds.
+const APPROVAL_SECONDS: u64 = 86_400;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct FamilyQuery {
+    /// Wait for a change after this cursor.
+    pub(crate) after: Option<String>,
+}
+
+#[derive(Default, Serialize)]
+pub(crate) struct FamilyView {
+    /// The next query's `after`. Absent if no mandate is open: such wallets should not wait.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cursor: Option<String>,
+    /// Whether the customer is a minor.
+    lock_required: bool,
+    mandates: Vec<MandateResponse>,
+    approvals: Vec<ApprovalResponse>,
+    notices: Vec<FamilyNotice>,
+}
+
+pub(crate) fn is_family_event(event: &Event) -> bool {
+    ["delegation", "minor", "approval", digest::EVENT]
+        .iter()
+        .any(|it| matches_type(&event.kind, it))
+}
+
+/// Returns once the view may have changed since `after`, after [`WAIT_MAX`], or at shutdown.
+pub(crate) async fn wait(app: &Arc<Service>, account: CustomerId, after: StartPosition) {
+    let changed = timeout(WAIT_MAX, next_change(app, account, after));
+    if let Some(Ok(Err(_))) = app.feed.subscribers.stopped.run_until_cancelled(changed).await {
+        sleep(FALLBACK_WAIT).await;
+    }
+}
+
+async fn next_change(
+    app: &Arc<Service>,
+    account: CustomerId,
+    after: StartPosition,
+) -> Result<(), Problem> {
+    let accounts = app.with_db(move |db| person_accounts(db, &account)).await?;
+    let mut events =
+        Subscriber::new(Arc::clone(app), EventFilter::for_scope(Some(accounts)), after).await?;
+    while !events.next().await?.iter().any(|it| is_family_event(it) || it.kind == RESTORED) {}
+    Ok(())
+}
+
+/// Builds the view for the person who owns `account`.
+pub(crate) async fn view(app: &Service, account: CustomerId) -> Result<FamilyView, Problem> {
+    let found = app.with_db(move |db| {
+        let accounts = person_accounts(db, &account)?;
+        Ok((of_accounts(db, &accounts)?, accounts))
+    });
+    let ((all, accounts), now) = (found.await?, app.clock.now());
+    if all.is_empty() {
+        return Ok(FamilyView::default());
+    }
+    // Take the cursor first, so that a change during the reads below ends the next wait.
+    let cursor = feed::head(app).await?;
+    projection::catch_up(app).await?;
+    let mandates = mandates::list(app, accounts.clone(), None).await?;
+    Ok(FamilyView {
+        cursor: all.iter().any(|it| it.is_open(now)).then(|| cursor.to_string()),
+        lock_required: mandates.iter().any(|it| it.lock_required && it.role == Role::Spender),
+        mandates,
+        approvals: approvals::list(app, accounts.clone(), now.saturating_sub(APPROVAL_SECONDS))
+            .await?,
+        notices: notices::list(app, accounts).await?,
+    })
+}

@@ -1,0 +1,169 @@
+//! Notices for the parties to a mandate. They are derived from its log, so an open wallet, Web Push
+//! and the Android app all show the same ones.
+
+use super::digest;
+use crate::service::error::Problem;
+use crate::service::{Service, secret};
+use crate::storage::db::Database;
+use crate::storage::db::family_notices::{self, PUSHED, Pushed};
+use crate::storage::db::mandate_log::{self, Change, Entry};
+use crate::storage::db::mandates::{self, Id, Kind, Mandate, party};
+use crate::storage::db::payment_approvals::{DECISIONS, Decision};
+use crate::storage::journal::StoreError;
+use hundi_journal::account::CustomerId;
+use hundi_node::money::{decimals, parse_currency};
+use serde::Serialize;
+use std::cmp::Reverse;
+
+const LISTED_MAX: usize = 20;
+const LISTED_SECONDS: u64 = 7 * 86_400;
+/// The longest expected delay between a log entry and its feed event, in seconds.
+const ANNOUNCE_SECONDS: u64 = 60;
+
+/// Has every field of a payment's push payload, which older wallets expect.
+#[derive(Serialize)]
+pub(crate) struct FamilyNotice {
+    /// Selects the wallet's text.
+    what: &'static str,
+    id: String,
+    at: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    mandate: Option<String>,
+    /// The other party to the mandate.
+    name: Option<String>,
+    payee: Option<String>,
+    amount_minor: u64,
+    currency: String,
+    decimals: u32,
+}
+
+impl FamilyNotice {
+    fn new(what: &'static str, id: String, at: u64, amount_minor: u64, currency: &str) -> Self {
+        let decimals = parse_currency(currency).map_or(0, decimals);
+        let currency = currency.to_owned();
+        Self {
+            what,
+            id,
+            at,
+            mandate: None,
+            name: None,
+            payee: None,
+            amount_minor,
+            currency,
+            decimals,
+        }
+    }
+}
+
+/// Lists the recent notices for `accounts`, newest first.
+pub(super) async fn list(
+    app: &Service,
+    accounts: Vec<CustomerId>,
+) -> Result<Vec<FamilyNotice>, Problem> {
+    let week = digest::due_week(app, app.clock.now()).to_string();
+    app.with_db_at(move |db, now| {
+        let (all, mut found) = (mandates::of_accounts(db, &accounts)?, Vec::new());
+        for mandate in &all {
+            let log = mandate_log::recent(db, mandate)?;
+            for entry in log.iter().filter(|it| it.at().abs_diff(now) < LISTED_SECONDS) {
+                if let Some((what, to)) = classify(mandate, entry, &log)
+                    && accounts.contains(&CustomerId(to))
+                    && !is_answered(db, mandate, entry)?
+                {
+                    found.push((entry.clone(), mandate, (what, to)));
+                }
+            }
+        }
+        found.sort_by_key(|(entry, ..)| Reverse(entry.at_micros));
+        let mut notices = Vec::new();
+        for (entry, mandate, class) in found.into_iter().take(LISTED_MAX) {
+            notices.push(render(db, mandate, &entry, class)?);
+        }
+        for account in &accounts {
+            notices.extend(family_notices::find_digest(db, &account.0, &week)?.map(|it| {
+                FamilyNotice::new(
+                    "family-digest",
+                    format!("{account}-{week}"),
+                    it.at,
+                    it.spent_minor,
+                    &it.currency,
+                )
+            }));
+        }
+        notices.sort_by_key(|it| Reverse(it.at));
+        Ok(notices)
+    })
+    .await
+}
+
+/// Returns the type and the recipient of a log entry's notice, if it has one.
+fn classify(mandate: &Mandate, entry: &Entry, log: &[Entry]) -> Option<(&'static str, Id)> {
+    let is_violation =
+        |it: &Entry| it.change.name() == "violated" && it.change.spend() == entry.change.spend();
+    Some(match &entry.change {
+        Change::Invited(_) if mandate.kind == Kind::Minor => ("family-minor", mandate.spender),
+        Change::Invited(_) => ("family-delegation", mandate.spender),
+        Change::Paid(spend) if spend.approval.is_some() => ("family-approved", mandate.spender),
+        Change::Decided(_, Decision::Declined) => ("family-declined", mandate.spender),
+        Change::Paid(_) if !log.iter().any(is_violation) => ("family-paid", mandate.supervisor),
+        Change::Refused(..) => ("family-refused", mandate.supervisor),
+        Change::Requested(..) => ("family-asked", mandate.supervisor),
+        _ if is_violation(entry) => ("family-violated", mandate.supervisor),
+        _ => return None,
+    })
+}
+
+/// Whether the entry is an invitation or a request that no longer needs an answer.
+fn is_answered(db: &dyn Database, mandate: &Mandate, entry: &Entry) -> Result<bool, StoreError> {
+    Ok(match &entry.change {
+        Change::Invited(_) => mandate.is_in_force() || mandate.has_ended(),
+        Change::Requested(spend, _) => DECISIONS.get(db, &spend.reference)?.is_some(),
+        _ => false,
+    })
+}
+
+fn render(
+    db: &dyn Database,
+    mandate: &Mandate,
+    entry: &Entry,
+    (what, to): (&'static str, Id),
+) -> Result<FamilyNotice, StoreError> {
+    let other = if to == mandate.spender { mandate.supervisor } else { mandate.spender };
+    let spend = entry.change.spend();
+    let id =
+        format!("{}-{}", CustomerId(spend.map_or(mandate.id, |it| it.reference)), entry.at_micros);
+    Ok(FamilyNotice {
+        mandate: Some(CustomerId(mandate.id).to_string()),
+        name: Some(party(db, other)?.name),
+        payee: spend.and_then(|it| it.payee).map(|it| party(db, it)).transpose()?.map(|it| it.name),
+        ..FamilyNotice::new(what, id, entry.at(), spend.map_or(0, |it| it.minor), &mandate.currency)
+    })
+}
+
+/// Takes the notices to push for a feed event at time `at`, oldest first. An event names only its
+/// mandate and can stand for several log entries, so this remembers which ones any gateway took.
+pub(crate) async fn take_unpushed(
+    app: &Service,
+    account: CustomerId,
+    at: u64,
+) -> Result<Vec<FamilyNotice>, Problem> {
+    let id = account.0;
+    loop {
+        let before =
+            app.with_db(move |db| PUSHED.add(db, &id, Some(id), Pushed::default())).await?;
+        let mut notices = list(app, vec![account]).await?;
+        let after =
+            Pushed { ids: notices.iter().map(|it| it.id.clone()).collect(), nonce: secret()? };
+        notices.retain(|it| {
+            it.at.saturating_add(ANNOUNCE_SECONDS) >= at && !before.ids.contains(&it.id)
+        });
+        if notices.is_empty()
+            || app
+                .with_db(move |db| Ok(PUSHED.swap(db, &id, &before, &after)? == Some(after)))
+                .await?
+        {
+            notices.reverse();
+            return Ok(notices);
+        }
+    }
+}

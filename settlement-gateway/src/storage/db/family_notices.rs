@@ -1,0 +1,62 @@
+//! Records which family notices and weekly digests were sent, so that each is sent once.
+
+use super::Database;
+use super::collections::Collection;
+use super::feed::Notice;
+use super::mandates::Id;
+use super::rows::Value;
+use crate::storage::journal::StoreError;
+use serde::{Deserialize, Serialize};
+
+/// Keyed and indexed by account.
+pub(crate) const PUSHED: Collection<Pushed> = Collection::of("pushed family notices");
+/// Keyed by account and the date of the week's Monday. Indexed by account.
+const DIGESTS: Collection<SentDigest> = Collection::of("family digest");
+
+const ANNOUNCE_IF_STORED: &str = "INSERT INTO drawer (kind, id, about, body) SELECT $1, $2, $3, $4 \
+     WHERE EXISTS (SELECT id FROM drawer WHERE kind = 'family digest' AND id = $5 AND body = $6) \
+     ON CONFLICT DO NOTHING";
+
+/// The IDs of an account's recent notices that a gateway has taken for Web Push.
+#[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Pushed {
+    pub(crate) ids: Vec<String>,
+    /// Identifies which gateway's write succeeded.
+    pub(crate) nonce: String,
+}
+
+/// The content of a weekly digest's notice.
+#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct SentDigest {
+    pub(crate) at: u64,
+    pub(crate) spent_minor: u64,
+    pub(crate) currency: String,
+    /// Identifies which gateway's write succeeded.
+    pub(crate) nonce: String,
+}
+
+fn digest_key(account: &Id, week: &str) -> Vec<u8> {
+    [&account[..], week.as_bytes()].concat()
+}
+
+pub(crate) fn find_digest(
+    db: &dyn Database,
+    account: &Id,
+    week: &str,
+) -> Result<Option<SentDigest>, StoreError> {
+    DIGESTS.get(db, &digest_key(account, week))
+}
+
+/// Stores a digest and its feed event in one transaction, unless the week already has a digest.
+pub(crate) fn add_digest(
+    db: &dyn Database,
+    account: &Id,
+    week: &str,
+    digest: &SentDigest,
+    event: &Notice,
+) -> Result<(), StoreError> {
+    let (key, mut row) = (digest_key(account, week), event.row()?);
+    let insert = DIGESTS.adding(&key, Some(*account), digest)?;
+    row.extend([Value::Bytes(key), DIGESTS.write(digest)?.to_string().into()]);
+    db.change(&[insert, (ANNOUNCE_IF_STORED, row)]).map(drop)
+}

@@ -1,0 +1,94 @@
+//! A delegate and a minor, from the invitation to an approved payment.
+
+use super::{ask, keep, keeps_page, pay};
+use hundi_testnet::harness::browser::{Driver, Window};
+use hundi_testnet::harness::counter::Counter;
+
+fn press_all(phone: &Window<'_>, buttons: &[&str]) {
+    buttons.iter().for_each(|it| phone.press(it).unwrap());
+}
+
+fn open_family(phone: &Window<'_>) {
+    press_all(phone, &["until", "Family"]);
+}
+
+/// Scans the spender's code and invites them with a cap of ₹100 per payment.
+fn invite(bank: &Counter, supervisor: &Window<'_>, spender: &Window<'_>, kind: &str) {
+    let code = bank.dir().join("account.png");
+    open_family(spender);
+    spender.press("Show my code").unwrap();
+    spender.sees("Copy it as text").unwrap();
+    spender.picture(Some(".code"), &code).unwrap();
+    open_family(supervisor);
+    press_all(supervisor, &[kind, "Scan their code"]);
+    supervisor.write("input[type=file]", code.to_str().unwrap()).unwrap();
+    supervisor.write("[name=payment]", "100").unwrap();
+    supervisor.write("[name=day]", "500").unwrap();
+    supervisor.press("Send invitation").unwrap();
+    supervisor.sees("Invitation sent").unwrap();
+    supervisor.reload().unwrap();
+    spender.press("Accept").unwrap();
+}
+
+fn type_pin(phone: &Window<'_>, prompt: &str, pin: &str) {
+    phone.sees(prompt).unwrap();
+    pin.chars().for_each(|digit| phone.press(&digit.to_string()).unwrap());
+}
+
+#[test]
+#[ignore = "browser: needs chromium, page"]
+fn a_delegates_request_survives_a_reload_and_all_three_receipts_name_both() {
+    let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let [asha, ravi, shop] =
+        ["Asha", "Ravi", "Tea"].map(|name| bank.welcome(&driver, name, false).unwrap());
+    invite(&bank, &asha, &ravi, "Share your account");
+    ravi.sees("₹500 left today").unwrap();
+    ravi.reload().unwrap();
+
+    let code = bank.dir().join("code.png");
+    ask(&shop, "150", "lunch", &code);
+    pay(&ravi, &code, "Pay from Asha");
+    ravi.sees("Waiting for Asha").unwrap();
+    ravi.reload().unwrap();
+    ravi.sees("Waiting for Asha").unwrap();
+    ravi.press("Look").unwrap();
+    asha.sees("Ravi asks to pay ₹150").unwrap();
+    keep(&asha, "approval-card");
+    press_all(&asha, &["Decide", "Approve ₹150"]);
+    for phone in [&asha, &ravi, &shop] {
+        phone.sees("Paid by Asha via Ravi").unwrap();
+    }
+}
+
+#[test]
+#[ignore = "browser: needs chromium, page"]
+fn a_minor_asks_for_an_exception_and_stays_locked_offline() {
+    let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let [asha, ravi, shop] =
+        ["Asha", "Ravi", "Tea"].map(|name| bank.welcome(&driver, name, false).unwrap());
+    invite(&bank, &asha, &ravi, "Look after a child");
+    type_pin(&ravi, "Choose a PIN", "2580");
+    type_pin(&ravi, "once more", "2580");
+    ravi.sees("left today").unwrap();
+    keeps_page(&ravi);
+    ravi.reload().unwrap();
+    ravi.sees("You have").unwrap();
+
+    let code = bank.dir().join("code.png");
+    ask(&shop, "150", "lunch", &code);
+    pay(&ravi, &code, "Pay ₹150");
+    type_pin(&ravi, "Type your PIN", "1111");
+    type_pin(&ravi, "Wrong PIN", "2580");
+    ravi.sees("Asha allows up to ₹100 per payment").unwrap();
+    ravi.press("Ask my guardian").unwrap();
+    press_all(&asha, &["Decide", "Approve ₹150", "Done", "Look"]);
+    asha.sees("exception allowed by Asha").unwrap();
+    ravi.sees("●●●").unwrap();
+
+    bank.close().unwrap();
+    ravi.reload().unwrap();
+    press_all(&ravi, &["can pay", "Lock"]);
+    ravi.sees("The lock is always on").unwrap();
+    ravi.press("Set the lock").unwrap();
+    ravi.sees("Type your PIN").unwrap();
+}
