@@ -166,7 +166,7 @@ async fn add_security_headers(
         headers.into_iter().chain(public.origin.starts_with("https:").then_some(only_tls))
     {
         if let Ok(value) = HeaderValue::from_str(value) {
-            response.headers_mut().insert(name, value);
+            response.headers_mut().entry(name).or_insert(value);
         }
     }
     response

@@ -4,9 +4,11 @@ mod consents;
 mod gstr1;
 
 use crate::client::Api;
-use crate::counter::customer;
+use crate::counter::{PASSWORD, customer};
 use crate::devices::ask_by;
-use crate::gateway::{Running, init, open};
+use crate::gateway::{Running, advance, init, open};
+use hundi_gateway::base::time_zone::Zone;
+use hundi_gateway::config::BackOffice;
 use hundi_people::{Payee, Person};
 use serde_json::{Value, json};
 
@@ -216,4 +218,32 @@ async fn a_minor_joins_the_family_view_and_a_delegate_is_only_named() {
         assert_eq!(items(&summary(&child, "family")["accounts"]).len(), 1);
     })
     .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_month_ends_at_midnight_in_the_banks_time_zone() {
+    let dir = tempfile::tempdir().unwrap();
+    let config = BackOffice { zone: Zone::named("Asia/Kolkata").unwrap(), ..BackOffice::default() };
+    let (gateway, public) =
+        Running::start_for_people_by(&init(&dir.path().join("bank")), config).await;
+    let test = gateway.with(move |bank| {
+        let (_, account) = customer(bank, &public, "Asha", "98765 43210", 0);
+        let now = jiff::Timestamp::now().in_tz("Asia/Kolkata").unwrap();
+        let last_day = now.tomorrow().unwrap().last_of_month().unwrap().start_of_day().unwrap();
+        let until_23 = (last_day.timestamp().as_second() - now.timestamp().as_second())
+            .unsigned_abs()
+            + 23 * 3_600;
+        // Both deposits fall on the same day in UTC.
+        for (wait, minor) in [(until_23, 100), (2 * 3_600, 200)] {
+            advance(bank, wait);
+            bank.ok(&format!("/v1/accounts/{account}/fund"), &json!({ "amount_minor": minor }));
+        }
+        let login =
+            public.ok("/v1/logins", &json!({ "phone": "98765 43210", "password": PASSWORD }));
+        let view = summary(&public.with_token(text(&login["token"])), "combined");
+        let cash: Vec<_> = items(&view["months"]).iter().map(|it| flows(it)[3]).collect();
+        assert_eq!(cash, [0, 0, 0, 0, 100, 200]);
+    });
+    test.await;
+    gateway.stop().await;
 }

@@ -9,6 +9,7 @@ mod groups;
 mod moments;
 mod notify;
 mod receipts;
+mod statements;
 mod updates;
 mod village;
 mod vouchers;

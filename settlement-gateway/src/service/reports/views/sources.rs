@@ -48,7 +48,11 @@ pub(super) async fn resolve(
     me: &Customer,
     view: &str,
 ) -> Result<Vec<Source>, Problem> {
-    let (kind, own) = (ViewKind::of(view), me.all_accounts());
+    let (kind, mut own) = (ViewKind::of(view), me.all_accounts());
+    // A wallet without a login reads only its own account, but its customer may have others.
+    if let (None, Some(&account)) = (&me.holder, own.first()) {
+        own = app.with_db(move |db| mandates::person_accounts(db, &account)).await?;
+    }
     let accounts = statement_accounts(me, if kind == ViewKind::Account { view } else { "all" })
         .map_err(|_| {
             Problem::not_found(

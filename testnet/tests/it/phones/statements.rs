@@ -1,0 +1,27 @@
+//! The statement screens of a customer who has only a wallet.
+
+use super::keep;
+use crate::accessible::Judge;
+use hundi_testnet::harness::browser::Driver;
+use hundi_testnet::harness::counter::Counter;
+
+#[test]
+#[ignore = "browser: needs chromium, page, axe"]
+fn a_line_is_tagged_and_downloaded() {
+    let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let phone = bank.welcome(&driver, "Asha", false).unwrap();
+    phone.press("Statements").unwrap();
+    phone.press("Cash at the bank").unwrap();
+    phone.write("[name=tags]", "Savings").unwrap();
+    Judge::new().look(&phone, "statements");
+    phone.press("Save").unwrap();
+    phone.sees("Spending by tag").unwrap();
+    keep(&phone, "statements");
+    let capture = "HTMLAnchorElement.prototype.click = () => {}; \
+                   URL.createObjectURL = (blob) => { blob.text().then((text) => { window.saved = text; }); }";
+    phone.run(capture).unwrap();
+    phone.press("Download").unwrap();
+    phone.press("CSV").unwrap();
+    let is_saved = || Ok(phone.run("return window.saved?.includes(',savings,')")? == true);
+    phone.until(is_saved, "the tag in the file").unwrap();
+}
