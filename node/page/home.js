@@ -7,7 +7,7 @@ import { brought, table } from "/page/device.js";
 import { Keys, typed, useKeyboard } from "/page/keypad.js";
 import { toNext } from "/page/languages.js";
 import { Dock, Icon, Row, Seal, Small, Sum } from "/page/parts.js";
-import { dayOf, takings } from "/page/payment.js";
+import { bankNow, dayOf, takings } from "/page/payment.js";
 import { platform } from "/page/platform.js";
 import { spendable } from "/page/purse.js";
 import { begin } from "/page/sale.js";
@@ -81,7 +81,7 @@ export function Home(all) {
       setProblem(refused.message);
     }
   };
-  const today = dayOf(Date.now() / 1000);
+  const today = dayOf(bankNow(own));
   const earned = useMemo(() => takings(list.filter((it) => it.time >= today)), [list, today]);
   const name = balance.name ?? account?.name ?? own?.bank ?? "hundi";
   const evening = (earned.count > 0 || sells) && html`<button class="chip" onClick=${() => go("Evening")}>${say("today", { sum: money(earned.settled + earned.waits, currency) })}</button>`;

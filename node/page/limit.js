@@ -7,6 +7,7 @@ import { FirstScreen } from "/page/home.js";
 import { isLocked } from "/page/lock.js";
 import { isNotified } from "/page/notify.js";
 import { Back, Bar, Dock, Icon, Sum } from "/page/parts.js";
+import { ResetClock } from "/page/pay.js";
 import { platform } from "/page/platform.js";
 import { spendable } from "/page/purse.js";
 import { Shortcuts } from "/page/shortcuts.js";
@@ -43,7 +44,7 @@ export function Limit({ own, balance, account, payments, go, look }) {
         ${!stopped && expiry && once < left && html`<p class="small">${say("limit-penalty")}</p>`}
         ${told?.why && !stopped && html`<p class="small">${whyLimit(told.why, told.is_less, left > told.why.limit_minor)} ${left > told.why.limit_minor && say("why-stays")}</p>`}
         <p class="soft small">${say(stopped ? "stopped-again" : "limit-renews")}</p>
-        ${own?.clock_ahead_s ? html`<p class="soft small">${say(own.clock_ahead_s > 0 ? "clock-ahead" : "clock-behind", { duration: duration(Math.abs(own.clock_ahead_s)) })}</p>` : null}
+        ${own?.clock_ahead_s ? html`<p class="soft small">${say(own.clock_ahead_s > 0 ? "clock-ahead" : "clock-behind", { duration: duration(Math.abs(own.clock_ahead_s)) })}</p><${ResetClock} own=${own} look=${look} />` : null}
         ${asked && html`<p><b>${say("asked", { sum: money(asked, currency) })}</b></p>`}
         ${!stopped && html`<div class="field"><label class="small">${say("other-limit", { currency: sign(currency) })}<input inputmode="decimal" value=${sum} onInput=${(it) => setSum(it.target.value)} /></label>
           <button class="or" onClick=${wish}>${say("ask-bank")}</button></div>`}

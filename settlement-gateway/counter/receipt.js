@@ -16,8 +16,7 @@ export function ReceiptCode({ id }) {
     setState({ problem: ["held", "no-wallet"].includes(refused.code) ? say(`receipt-${refused.code}`) : told(refused) });
   });
   if (!code) return html`<${Problem} text=${problem} /><button onClick=${show}>${say("receipt-show")}</button>`;
-  /** @type {boolean[][]} */
-  const rows = encodeQR(code, "raw", { ecc: "low", border: 4 });
+  const rows = /** @type {boolean[][]} */ (encodeQR(code, "raw", { ecc: "low", border: 4 }));
   const path = rows.flatMap((row, y) => row.map((isDark, x) => (isDark ? `M${x} ${y}h1v1h-1z` : ""))).join("");
   return html`<svg ref=${reveal} class="login-code" viewBox="0 0 ${rows.length} ${rows.length}" shape-rendering="crispEdges" role="img"
     aria-label=${say("receipt-how")}><path d=${path} /></svg><p class="soft middle">${say("receipt-how")}</p>`;

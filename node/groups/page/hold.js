@@ -7,6 +7,7 @@ import { act, note, recall } from "/page/groups/store.js";
 import { total } from "/page/groups/summary.js";
 import { why } from "/page/online.js";
 import { Gap, Seal, Sum } from "/page/parts.js";
+import { ReceiptLink } from "/page/receipts.js";
 import { clock, day, money, say, shortDay } from "/page/words.js";
 
 /** What the bank has said last of each bill, by its reference. */
@@ -150,6 +151,7 @@ export function Held(all) {
   const [problem, trying] = useTrying();
   const { reference, currency, shares, expires, to_name: name } = hold;
   const [isOpen, paid] = [hold.state === "open", shares.filter((it) => it.is_paid).length];
+  const share = all.credits.find((it) => it.hold === reference && it.direction === "out");
   const mine = isOpen && shares.find((it) => it.request && !it.is_paid);
   const pay = () => go("Asked", { request: { id: mine.request, name, currency, amount_minor: mine.amount_minor, expires, hold: { reference, paid, shares: shares.length } } });
   const end = trying(() => confirm(say("g-end-sure")) && atCounter(`/v1/holds/${reference}/cancel`, {}));
@@ -164,5 +166,6 @@ export function Held(all) {
       ${isOpen && !hold.isReported && !isReached(all) && html`<p class="soft small">${say("g-as-of", { time: shortDay(hold.heard) })}</p>`}</div>
     ${(told(shares) !== told(sharesOf(group, bill)) || hold.to_device !== bill.to.device) && html`<p class="note problem">${say("g-differs", { sum: money(bill.minor, currency), name: bill.to.id ? nameOf(group, bill.to.id) : bill.to.name })}</p>`}
     <ul>${shares.map(line)}</ul>${bill.note && html`<p>${bill.note}</p>`}
-    <div class="links">${!isOpen ? remove : !hold.isReported && isReached(all) && html`<button class="text" onClick=${end}>${say(mine ? "g-refuse" : "g-end")}</button>`}</div></${Screen}>`;
+    <div class="links">${!isOpen && share && html`<${ReceiptLink} payment=${share} own=${all.own} go=${go} />`}
+      ${!isOpen ? remove : !hold.isReported && isReached(all) && html`<button class="text" onClick=${end}>${say(mine ? "g-refuse" : "g-end")}</button>`}</div></${Screen}>`;
 }

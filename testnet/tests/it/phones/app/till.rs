@@ -312,13 +312,11 @@ fn a_shop_files_a_sale_by_its_own_clock() {
     bank.close().unwrap();
     let (settings, file) = (asha.kill(), bank.dir().join("Asha/wallet/bank.json"));
     let mut stored: Value = serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
-    stored["clock_ahead_ms"] = json!(86_400_000);
+    stored["clock_ahead_ms"] = json!(-3_600_000);
     std::fs::write(&file, stored.to_string()).unwrap();
-    let sale = ravi.post("/v1/requests", json!({ "amount_minor": PRICE, "expires_s": 600 }));
-    let received =
-        pay_from_limit(&Phone::start(settings), &ravi, json!({ "uri": sale["uri"] }), "it is paid");
-    assert!(
-        received["time"].as_u64().unwrap() + 600 >= sale["expires"].as_u64().unwrap(),
-        "{received}"
-    );
+    let asha = Phone::start(settings);
+    let sale = ravi.post("/v1/requests", json!({ "amount_minor": PRICE, "expires_s": 86_400 }));
+    let received = pay_from_limit(&asha, &ravi, json!({ "uri": sale["uri"] }), "it is paid");
+    let sent = asha.get(&format!("/v1/payments/{}", text(&received["id"])));
+    assert!(received["time"].as_u64() < sent["time"].as_u64(), "{received} {sent}");
 }
