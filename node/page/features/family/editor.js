@@ -35,7 +35,7 @@ export function FamilyRules({ mandate, account, list, go }) {
   const catalogue = useRead("/v1/policy-templates", Boolean(account));
   /** @type {{ templates: { name: string, policy: Policy }[], categories: { name: string }[] }} */
   const { templates, categories } = catalogue.data ?? { templates: [], categories: [] };
-  const { isBusy, problem, run } = useAction();
+  const { isBusy, problem, run, clear } = useAction();
   /** @param {Partial<Policy>} rules */
   const set = (rules) => setPolicy((/** @type {Policy} */ before) => ({ ...before, ...rules }));
   if (isPicking) {
@@ -49,7 +49,7 @@ export function FamilyRules({ mandate, account, list, go }) {
   }
 
   /** @param {Cap} cap */
-  const capText = (cap) => typed[cap] ?? (policy[`${cap}_max_minor`] === null ? "" : `${policy[`${cap}_max_minor`] / 10 ** decimals(currency)}`);
+  const capText = (cap) => typed[cap] ?? (policy[`${cap}_max_minor`] === null ? "" : `${policy[`${cap}_max_minor`] / 10 ** Number(decimals(currency))}`);
   /** @param {Cap} cap */
   const readCap = (cap) => (capText(cap).trim() ? readSum(capText(cap), currency) : null);
   const save = run(async () => {
@@ -82,7 +82,7 @@ export function FamilyRules({ mandate, account, list, go }) {
       <${Icon} name="next" /></button>
     ${open === rule && html`<div class="lines family-fields"><p class="soft small">${say(`family-help-${rule}`)}</p>
       <${Field} policy=${policy} set=${set} side=${rule} groups=${groups} names=${names} add=${() => setPicking(true)} /></div>`}`;
-  return html`<section class="screen"><${Bar} title=${say("family-rules-for", spender)} /><div class="body grows">
+  return html`<section class="screen"><${Bar} title=${say("family-rules-for", spender)} /><div class="body grows" onInput=${clear}>
       <div class="family-chips">${templates.map(templateChip)}</div>
       <div class="steps"><div class="field">${capField("payment")}${capField("day")}</div>
         <p class="soft small">${say(`family-help-caps-${kind}`)}</p></div>

@@ -25,8 +25,20 @@ function Line({ entry: { type, at, amount_minor: minor, payee, approval, code, p
     ...rules.map(([rule, text]) => `${say(`family-rule-${rule}`)}: ${text}`),
   ];
   return html`<li class="line family-line"><span class="who">${payee?.name || what}</span>
-    <span class="much ${type === "refused" ? "soft gone" : type === "paid" ? "" : "soft"}">${minor ? money(minor, currency) : ""}</span>
+    <span class="much ${type === "paid" ? "" : /requested|violated/.test(type) ? "soft" : "soft gone"}">${minor ? money(minor, currency) : ""}</span>
     <span class="soft small">${details.filter(Boolean).join(" · ")}</span></li>`;
+}
+
+/**
+ * Keeps only the latest step of each approval, with the rule that made it necessary.
+ * @param {Entry[]} entries Newest first.
+ */
+function mergeApprovals(entries) {
+  const known = entries.filter((it) => has(`family-log-${it.type}`));
+  return known.flatMap((entry) => {
+    const steps = entry.approval ? known.filter((it) => it.approval === entry.approval) : [entry];
+    return entry === steps[0] ? [{ ...entry, code: steps.find((it) => it.code)?.code }] : [];
+  });
 }
 
 /** @param {import("./model.js").Props & { mandate: Mandate }} props */
@@ -35,8 +47,7 @@ export function FamilyLog({ mandate, family, account, go }) {
   const path = `${pathOf(mandate)}/log${before && `?before=${before}`}`;
   const { data, problem } = useRead(path, `${Boolean(account)} ${family.notices[0]?.id}`);
   useEffect(() => { if (data) markRead(mandate.id); }, [data]);
-  /** @type {Entry[]} An approval has no line of its own: its payment names it. */
-  const entries = (data?.entries ?? []).filter((/** @type {Entry} */ it) => has(`family-log-${it.type}`));
+  const entries = mergeApprovals(data?.entries ?? []);
   const days = [...new Set(entries.map((it) => day(it.at)))];
   return html`<section class="screen"><${Bar} title="${say("family-log")}: ${otherName(mandate)}" />
     <div class="list" aria-busy=${!data && !problem}><${Problem} text=${problem} />${days.map((name) => html`<h2>${name}</h2>

@@ -59,7 +59,7 @@ export function useAction() {
     setState({ isBusy: true });
     return work().then(() => setState({}), (error) => setState({ problem: explain(error) }));
   };
-  return { isBusy, problem, run };
+  return { isBusy, problem, run, clear: () => setState({ isBusy }) };
 }
 
 /**
