@@ -85,8 +85,8 @@ function Items(all) {
 function CashShares({ group, summary, bill, currency, act, trying }) {
   const pill = ({ member }) => {
     const given = summary.payments.filter((it) => it.bill === bill.id && it.state === "paid" && accountOf(summary, it.from)?.id === member);
-    const toggle = async () => {
-      if (given.length === 0) await act({ cash: { from: member, to: bill.to.id, minor: bill.due[member], bill: bill.id } });
+    const toggle = async ({ target }) => {
+      if (target.checked && given.length === 0) await act({ cash: { from: member, to: bill.to.id, minor: bill.due[member], bill: bill.id } });
       for (const { id } of given) await act({ cancel: id });
     };
     const canPay = member !== bill.to.id && bill.due[member] && !bill.is_settling && Object.keys(bill.payers).length < 2;
@@ -132,7 +132,8 @@ export function Bill(all) {
   };
   const due = total(Object.values(bill.due));
   const isShop = !bill.to.id && !hasSeveral;
-  const collect = due > 0 && !hasSeveral && !bill.is_settling && html`<button class=${isShop ? "do" : "or"} onClick=${next("Collect")}>${say("g-collect", { sum: money(due, currency) })}</button>`;
+  const isPaidInCash = due < bill.minor && due === bill.due[bill.to.id];
+  const collect = due > 0 && !isPaidInCash && !hasSeveral && !bill.is_settling && html`<button class=${isShop ? "do" : "or"} onClick=${next("Collect")}>${say("g-collect", { sum: money(due, currency) })}</button>`;
   const revise = (kind) => html`<button class="text" onClick=${() => amounts(kind)}>${say("g-change-amounts")}</button>`;
   return html`<${Screen} title=${group.name} problem=${problem} back=${back} button=${(isShop && collect) || html`<button class="do" onClick=${next("Group")}>${say("done")}</button>`}>
     ${(hold || (bill.is_asked && !bill.hold)) && html`<p class="note problem" role="status">${standing(hold, bill, group)}</p>`}
@@ -142,7 +143,7 @@ export function Bill(all) {
     <label><span class="small">${say(isShop ? "g-owed-to" : "g-about-to")}</span><select value=${bill.to.id} onChange=${payee}>${!bill.to.id && html`<option value="">${hasSeveral ? say("g-several") : bill.to.name}</option>`}
       ${payees.map((it) => html`<option value=${it.id}>${nameOf(group, it.id)}</option>`)}${!hasSeveral && html`<option value="several">${say("g-several")}</option>`}<option value="scan">${say("g-to-shop")}</option></select></label>
     ${hasSeveral && html`<div class="debt"><p class="small">${Object.entries(bill.payers).map(([it, minor]) => `${nameOf(group, it)} ${money(minor, currency)}`).join(" + ")}</p>${revise("payers")}</div>`}
-    <fieldset class="pills"><legend class="small">${say("g-about-split")}</legend>${SPLITS.map(split)}</fieldset>
+    <fieldset class="pills splits"><legend class="small">${say("g-about-split")}</legend>${SPLITS.map(split)}</fieldset>
     ${mode === "items" && html`<${Items} ...${parts} />`}
     <ul>${people.map((part) => html`<${Part} key=${part.member} ...${parts} part=${part} />`)}</ul>
     ${mode === "exact" && html`${total(bill.items.map((it) => it.minor)) !== bill.minor && html`<p class="note problem">${say("g-scaled")}</p>`}${revise("exact")}`}

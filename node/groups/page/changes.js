@@ -21,7 +21,7 @@ import { money, say, shortDay } from "/page/words.js";
 function describe({ group, balance: { currency } }, key, values) {
   const [field, id, part, member] = key.split("/");
   /** @type {(label: string, format?: (text: string) => string) => string} */
-  const line = (label, format = String) => `${label}: ${values.map((it) => (it ? format(it) : "–")).join(" → ")}`;
+  const line = (label, format = String) => `${label}: ${values.slice(values[0] ? 0 : 1).map((it) => (it ? format(it) : "–")).join(" → ")}`;
   const amount = (/** @type {string} */ text) => money(Number(text), currency);
   if (field === "name") return line(say("g-name"));
   if (field === "title" || field === "note") return line(say(`g-about-${field}`));

@@ -22,7 +22,7 @@ export async function ready() {
   module ??= (await WebAssembly.instantiate(code)).exports;
 }
 
-/** One thing at a time, in all windows. */
+/** @type {(work: () => unknown) => Promise<any>} One thing at a time, in all windows. */
 const alone = (work) => navigator.locks.request("groups", () => ready().then(work));
 
 function tell(what, bytes) {
