@@ -10,8 +10,8 @@ import { money, say } from "/page/words.js";
 
 /**
  * @typedef {{ id: string, total: number, memo: string }} Whole A sale before any voucher. A `total` of 0 accepts any amount.
- * @typedef {{ id: string, number: string, amount_minor: number, time: number, until: number, is_own: boolean, outcome?: string,
- *   sale?: Whole }} Claim
+ * @typedef {{ id: string, number: string, amount_minor: number, time: number, until: number, is_own: boolean,
+ *   outcome: string | null, sale?: Whole }} Claim
  */
 
 /** @type {(sale: any) => Whole | undefined} */
