@@ -17,7 +17,7 @@ const VIEWS = ["combined", "family", "business"];
 /** The length of the bank's default period. */
 const CHART_MONTHS = 6;
 
-/** @param {{ route: { view?: string, month?: string }, balance: { currency: string }, go: import("/page/platform.js").Go }} props */
+/** @param {{ route: { view?: string, month?: string }, balance: { currency: string }, go: import("../../platform.js").Go }} props */
 export function Statements({ route, balance, go }) {
   const [view, setView] = useState(route.view ?? "combined");
   const [month, setMonth] = useState(route.month);
@@ -77,5 +77,6 @@ function View({ view, month, setMonth, ownCurrency, go }) {
     ${view === "family" && accounts?.length === 1 && html`<div class="card"><p>${say("st-family-empty")}</p>
       <button class="or" onClick=${() => go("StatementSharing")}>${say("st-add")}</button></div>`}
     ${view === "business" && html`<button class="or" onClick=${() => go("StatementBusiness")}>${say("st-business")}</button>`}
-    ${currency && html`<${Month} key="${month} ${currency}" ...${{ view, month, currency, version }} changed=${() => setVersion(version + 1)} />`}`;
+    ${currency && html`<${Month} key="${month} ${currency}" ...${{ view, month, currency, version }}
+      changed=${() => setVersion(version + 1)} />`}`;
 }

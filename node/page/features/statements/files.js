@@ -7,7 +7,7 @@ import { AccountChoice, Amounts, GST_RATES, Select, chosenAccounts } from "/page
 import { Bar, Dock } from "/page/parts.js";
 import { has, language, say } from "/page/words.js";
 
-/** @typedef {import("/page/platform.js").Go} Go */
+/** @typedef {import("../../platform.js").Go} Go */
 
 /**
  * The month, its quarter, and its financial year, which starts in April.
@@ -28,7 +28,8 @@ export function StatementFiles({ view, month, go }) {
   const download = (format) => handle(() => request(viewPath(`${view}/export`, { period: chosen, format, language })).then(saveFile));
   return html`<section class="screen st">
     <${Bar} title="${say("st-download")} · ${say(has(`st-view-${view}`) ? `st-view-${view}` : "account")}" />
-    <div class="body grows"><${Select} label=${say("st-period")} options=${periods} onChange=${(/** @type {any} */ it) => setChosen(it.target.value)} />
+    <div class="body grows"><${Select} label=${say("st-period")} options=${periods}
+      onChange=${(/** @type {any} */ it) => setChosen(it.target.value)} />
       <div class="st-buttons">${[["pdf", "PDF"], ["xlsx", "Excel"], ["csv", "CSV"]].map(([format, name]) => html`
         <button class="or" disabled=${isBusy} onClick=${download(format)}>${name}</button>`)}</div>
       ${isBusy && html`<p class="soft" role="status">${say("st-loading")}</p>`}${failure}
@@ -42,7 +43,8 @@ function Gstr1({ period, go }) {
   const { data, pending } = useResource("/v1/business");
   return html`<div class="steps"><h2>${say("st-gstr1")}</h2>${pending || (data.gstin && data.gst_rate_bp !== null
     ? html`<${Gstr1Totals} period=${period} />`
-    : html`<p>${say("st-error-no-gstin")}</p><button class="or" onClick=${() => go("StatementBusiness")}>${say("st-business")}</button>`)}</div>`;
+    : html`<p>${say("st-error-no-gstin")}</p>
+      <button class="or" onClick=${() => go("StatementBusiness")}>${say("st-business")}</button>`)}</div>`;
 }
 
 /** @param {{ period: string }} props */
@@ -67,7 +69,8 @@ export function StatementBusiness({ go }) {
   return html`<section class="screen st"><${Bar} title=${say("st-business")} />
     <div class="body grows">${pending || html`<form id="st-form" class="lines" onSubmit=${save}>
       <${AccountChoice} accounts=${own.data.accounts} chosen=${profile.data.accounts} />
-      <label>${say("st-gstin")}<input name="gstin" autocapitalize="characters" spellcheck=${false} defaultValue=${profile.data.gstin ?? ""} /></label>
+      <label>${say("st-gstin")}<input name="gstin" autocapitalize="characters" spellcheck=${false}
+        defaultValue=${profile.data.gstin ?? ""} /></label>
       <${Select} name="rate" label=${say("st-rate")} options=${[["", "–"], ...GST_RATES]} initial=${profile.data.gst_rate_bp} />
       <p class="soft small">${say("st-rate-hint")}</p>${failure}</form>`}</div>
     <${Dock}><button class="or" onClick=${back}>${say("back")}</button>

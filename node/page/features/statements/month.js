@@ -19,10 +19,14 @@ export function Month({ view, month, currency, version, changed }) {
     const [value, text] = [account ?? name, kind === "category" ? say(`st-category-${name}`) : name];
     const isChosen = filter?.query[kind] === value;
     const share = Math.min(1, Math.max(0, totals.spending_minor / Math.max(1, summary.totals.spending_minor)));
-    const notes = [totals.income_minor && `${say("st-flow-income")} ${money(totals.income_minor, currency)}`, closing === null && say("st-scope-totals")];
+    const notes = [
+      totals.income_minor && `${say("st-flow-income")} ${money(totals.income_minor, currency)}`,
+      closing === null && say("st-scope-totals"),
+    ];
     return html`<button class="st-group" aria-pressed=${isChosen} disabled=${closing === null} style=${{ "--share": `${100 * share}%` }}
       onClick=${() => setFilter(isChosen ? null : { text, query: { [kind]: value } })}><span class="who">${text}</span>
-      <b class="much">${money(totals.spending_minor, currency)}</b><span class="soft small">${notes.filter(Boolean).join(" · ")}</span></button>`;
+      <b class="much">${money(totals.spending_minor, currency)}</b>
+      <span class="soft small">${notes.filter(Boolean).join(" · ")}</span></button>`;
   };
   /** @type {(kind: string, all: Group[]) => unknown} */
   const groups = (kind, all) => all.length > 0 && html`<div><h2>${say(`st-by-${kind}`)}</h2>${all.map((it) => row(kind, it))}</div>`;

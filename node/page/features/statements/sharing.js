@@ -9,7 +9,7 @@ import { Back, Bar, Dock, Small } from "/page/parts.js";
 import { date, say, shortDay, span } from "/page/words.js";
 
 /**
- * @typedef {import("/page/platform.js").Go} Go
+ * @typedef {import("../../platform.js").Go} Go
  * @typedef {object} Consent
  * @property {string} id
  * @property {"owner" | "viewer"} role
@@ -30,7 +30,8 @@ export function StatementSharing({ go }) {
   const card = (it) => html`<${ConsentCard} key=${it.id} consent=${it} accounts=${own.data.accounts} reload=${reload} />`;
   return html`<section class="screen st"><${Bar} title=${say("st-sharing")} />
     <div class="body grows">${pending || own.pending || data.consents.map(card)}
-      ${data?.consents.length === 0 && html`<p class="lead">${say("st-sharing-none")}</p>`}<p class="soft small">${say("st-sharing-hint")}</p></div>
+      ${data?.consents.length === 0 && html`<p class="lead">${say("st-sharing-none")}</p>`}
+      <p class="soft small">${say("st-sharing-hint")}</p></div>
     <${Dock}><${Small} icon="back" text=${say("back")} onClick=${() => go("Statements", { view: "family" })} />
       <button class="or" onClick=${() => go("StatementConsent", { role: "viewer" })}>${say("st-new-viewer")}</button>
       <button class="do" onClick=${() => go("StatementConsent", { role: "owner" })}>${say("st-new-owner")}</button></${Dock}></section>`;
@@ -81,7 +82,8 @@ export function StatementConsent({ role, go }) {
     <div class="body grows">${own.pending || html`<form id="st-form" class="lines" onSubmit=${submit}>
       <label>${say("st-who")}<input name="who" required inputmode="tel" autocomplete="off" onInput=${() => setPerson(null)} /></label>
       <p class="lead" role="status">${person?.name}</p>
-      ${person && html`<label>${say("st-purpose")}<input name="purpose" required maxlength="80" defaultValue=${say("st-purpose-example")} /></label>
+      ${person && html`<label>${say("st-purpose")}
+        <input name="purpose" required maxlength="80" defaultValue=${say("st-purpose-example")} /></label>
         <${Select} name="scope" label=${say("st-scope")} options=${["totals", "lines"].map((it) => [it, say(`st-scope-${it}`)])} />
         <div class="field"><${Select} name="history" label=${say("st-since")} options=${[0, 3, 12].map((it) => [it, say(`st-history-${it}`)])} />
           <${Select} name="days" label=${say("st-duration")} options=${[7, 30, 90, 365].map((it) => [it, span(it)])} initial=${90} /></div>

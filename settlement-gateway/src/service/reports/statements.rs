@@ -11,6 +11,7 @@ use crate::service::accounts::recovered::RecoveryHistory;
 use crate::service::accounts::trial_balance::saturating_i64;
 use crate::service::error::Problem;
 use crate::service::period::DateRange;
+use crate::service::policy::offline_review;
 use crate::service::posting::lookup;
 use crate::service::{Service, blocking};
 use crate::storage::db::{change_requests, holds, mandates, notes, payments, slips};
@@ -276,13 +277,13 @@ impl StatementContext {
             _ => None,
         };
         let operations: Vec<_> = period.movements.iter().filter_map(operation).collect();
+        let references: Vec<_> = period.movements.iter().filter_map(reference).collect();
         let named = app.with_db(move |db| {
             let mut context = Self { owners, banks, own_bank, ..Self::default() };
             for customer in customers {
                 let name = holds::counterparty_name(db, &customer, &own)?;
                 context.customers.extend(name.map(|name| (customer, name)));
             }
-            let references: Vec<_> = operations.iter().map(|(reference, _)| *reference).collect();
             for (reference, payer) in operations {
                 if is_part(&reference) {
                     let returned = payments::refunded_transfer(db, &reference)?;
@@ -323,10 +324,9 @@ impl StatementContext {
     }
 
     /// Returns the memo of an online payment or staff operation. Memos of offline payments are
-    /// encrypted and unavailable here.
+    /// encrypted and unavailable here. A delegate's name comes first, for both kinds.
     fn memo(&self, movement: &Movement) -> String {
-        let Key::Operation(reference) = movement.key else { return String::new() };
-        self.memos.get(&reference).cloned().unwrap_or_default()
+        reference(movement).and_then(|it| self.memos.get(&it)).cloned().unwrap_or_default()
     }
 
     fn name(&self, movement: &Movement) -> String {
@@ -344,6 +344,15 @@ impl StatementContext {
             }
             other => device(&other).map_or_else(|| self.own_bank.clone(), |it| it.to_string()),
         }
+    }
+}
+
+/// Returns the reference under which a payment's delegate is recorded.
+fn reference(movement: &Movement) -> Option<[u8; 16]> {
+    match movement.key {
+        Key::Operation(reference) => Some(reference),
+        Key::Settle(entry) => Some(offline_review::reference(&entry)),
+        _ => None,
     }
 }
 
