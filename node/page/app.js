@@ -8,7 +8,7 @@ import { isPayment as isPaymentCode } from "/page/codes.js";
 import { useBank } from "/page/credited.js";
 import { Detail, Refund } from "/page/detail.js";
 import { ask, brought, enter, onNews, phone, table, watch } from "/page/device.js";
-import { useFamily } from "/page/family.js";
+import { offlineFeature, useFamily } from "/page/family.js";
 import { tendGroups } from "/page/groups.js";
 import { Home } from "/page/home.js";
 import { Again, Digits, Join, Newcomer, Unusable } from "/page/join.js";
@@ -94,6 +94,7 @@ function Wallet() {
         return;
       }
       const [balance, { payments }] = await Promise.all([ask("/v1/balance"), ask("/v1/history")]);
+      payments.push(...(await offlineFeature?.refreshKeys(own)) ?? []);
       tellApart(payments);
       // What has not changed is not looked through again.
       const said = JSON.stringify(payments);

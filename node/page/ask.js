@@ -5,6 +5,7 @@ import { markTold } from "/page/arrived.js";
 import { isVoucher } from "/page/claims.js";
 import { Code, Copy, Problem, Scanner, isPayment } from "/page/codes.js";
 import { ask, shows } from "/page/device.js";
+import { askKey } from "/page/family.js";
 import { TAGS, fill } from "/page/languages.js";
 import { Back, Bar, Dock, Icon, Sum } from "/page/parts.js";
 import { bankNow, called, sureness } from "/page/payment.js";
@@ -91,7 +92,7 @@ export function Poster({ own: phone, request, memo, go }) {
 const last = {};
 
 /** Reads a payment, or its receipt, off the other phone's screen. */
-export function Collect({ own, balance, payments, received, go, look, scanned, isPayer, isForSale, addScanned }) {
+export function Collect({ own, balance, payments, received, go, look, scanned, isPayer, slot, isForSale, addScanned }) {
   const [part, setPart] = useState("");
   const read = async (text) => {
     if (isVoucher(text)) return takeScanned(text, { own, balance, go, isForSale });
@@ -102,8 +103,8 @@ export function Collect({ own, balance, payments, received, go, look, scanned, i
       if (isPayer) return go("Pay", { scanned: text });
       throw new Error(say("not-payment"));
     }
-    const { payment: id, read, of } = await ask("/v1/codes", { text });
-    const payment = id && (await ask(`/v1/payments/${id}`));
+    const { payment: id, read, of } = await askKey(slot, "/v1/codes", { text });
+    const payment = id && (await askKey(slot, `/v1/payments/${id}`));
     // The other parts of a payment, and what explains it, are in the codes that follow.
     const isAll = payment && payment.kind === "payment" && (sureness(payment).sure || (sureness(payment).ended && !payment.parts));
     if (!payment || (read < of && !isAll)) {

@@ -1,7 +1,8 @@
 // Codes between two screens: shown one after another, and read by the camera, from a picture, or by paste.
 
 import { html, useEffect, useLayoutEffect, useMemo, useRef, useState } from "/page/vendor/preact.js";
-import { ask, looks, shows, table } from "/page/device.js";
+import { looks, shows, table } from "/page/device.js";
+import { askKey } from "/page/family.js";
 import { Dock, Gap, Icon } from "/page/parts.js";
 import { platform } from "/page/platform.js";
 import { look as lookThroughCamera, readPicture } from "/page/scan.js";
@@ -57,10 +58,10 @@ export function Code({ text, kind, name = say("code") }) {
 }
 
 /** What the other party of a payment reads off this screen, unless it knows already. */
-export function Handover({ id, state, text, children }) {
+export function Handover({ id, slot, state, text, children }) {
   const [codes, setCodes] = useState(null);
   const [at, setAt] = useState(0);
-  useEffect(() => { ask(`/v1/payments/${id}/codes`).then((said) => setCodes(said.codes), () => {}); }, [id, state]);
+  useEffect(() => { askKey(slot, `/v1/payments/${id}/codes`).then((said) => setCodes(said.codes), () => {}); }, [id, state]);
   useEffect(() => {
     if (!codes?.length) return;
     shows(codes.join("\n"));

@@ -30,9 +30,9 @@ export function Detail({ payment: before, list, own, balance, isAway, isNear, is
   const [given, setGiven] = useState(again || shown || (direction === "in" && ended));
   const [isSealed, setSealed] = useState(isSigned);
   const [share, problem] = useShare();
-  const delivery = platform.delivery?.(payment, own, searchSeconds);
+  const delivery = payment.slot ? undefined : platform.delivery?.(payment, own, searchSeconds);
   useEffect(() => {
-    const timer = setTimeout(() => setSealed(false), delivery?.waitMs ?? (isAway && !isNear ? SEALED_AWAY : SEALED));
+    const timer = setTimeout(() => setSealed(false), delivery?.waitMs ?? (isAway && (payment.slot || !isNear) ? SEALED_AWAY : SEALED));
     return () => clearTimeout(timer);
   }, []);
   const waits = waitsForPayee(payment);
@@ -41,7 +41,7 @@ export function Detail({ payment: before, list, own, balance, isAway, isNear, is
   const time = `${day(payment.time)}, ${clock(payment.time)}`;
   const parties = `${money(minor, currency)} ${say(direction === "in" ? "from" : "to", { name: called(payment) })}`;
   if (waits || given) {
-    const how = ended ? "show-refusal" : waits && isNear ? "show-near" : direction === "out" ? "show-payee" : "show-payer";
+    const how = ended ? "show-refusal" : waits && isNear && !payment.slot ? "show-near" : direction === "out" ? "show-payee" : "show-payer";
     // The sale that this was held up for is still open.
     const sale = again && openSale();
     const done = () => {
@@ -51,12 +51,12 @@ export function Detail({ payment: before, list, own, balance, isAway, isNear, is
     const stands = waits ? html`<${Yet}><${Icon} name="wait" />${say(kind === "refund" ? "not-returned" : "not-paid")}</${Yet}>` : html`<b><${Marks} payment=${payment} /> ${ended && text}</b>`;
     return html`<section class="screen"><${Bar} title=${parties} />
       <div class="middle" role="status">${again && html`<p class="note problem">${say("had-before", { time: clock(payment.time) })}</p>`}
-        <${Handover} id=${id} state=${payment.state} text=${(waits && delivery?.fallback) || say(how)}>${stands}${ended && html`<p class="small">${why(payment)}</p>`}</${Handover}></div>
-      <${Dock}>${waits && html`<button class="or" onClick=${() => go("Collect", { isPayer: true })}>${say("scan-answer")}</button>`}
+        <${Handover} id=${id} slot=${payment.slot} state=${payment.state} text=${(waits && delivery?.fallback) || say(how)}>${stands}${ended && html`<p class="small">${why(payment)}</p>`}</${Handover}></div>
+      <${Dock}>${waits && html`<button class="or" onClick=${() => go("Collect", { isPayer: true, slot: payment.slot })}>${say("scan-answer")}</button>`}
         <button key="done" class="do" onClick=${done}>${say("done")}</button></${Dock}></section>`;
   }
   const bill = billOf(payment.hold) && html`<button class="text" onClick=${() => go("Groups", { reference: payment.hold })}>${say("to-bill")}</button>`;
-  const code = bill || (id && !ended && html`<button class="text" onClick=${() => setGiven(true)}>${say(direction === "out" ? "show-again" : "receipt-code")}</button>`);
+  const code = bill || (id && !ended && !payment.isArchived && html`<button class="text" onClick=${() => setGiven(true)}>${say(direction === "out" ? "show-again" : "receipt-code")}</button>`);
   const receipt = sure && html`<${ReceiptLink} payment=${payment} own=${own} go=${go} />`;
   if (isFresh && sure && direction === "out" && kind === "payment") return html`<${Paid} payment=${payment} own=${own} balance=${balance} go=${go}>${receipt}${code}</${Paid}>`;
   const canReturn = direction === "in" && kind === "payment" && sure && returned < minor && !payment.hold && !payment.voucher && (id || payment.ref?.length === OF_COUNTER);

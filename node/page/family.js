@@ -18,6 +18,11 @@ export const family = () => state;
 
 /** @type {any} The feature's module, loaded only for customers who use it. */
 export let familyFeature;
+/** @type {any} The module for offline payments under a policy, loaded with it. */
+export let offlineFeature;
+
+/** @type {(slot: string | undefined, path: string, body?: object) => Promise<any>} Asks a delegate key or, without a slot, the device. */
+export const askKey = (slot, path, body) => (slot ? ask("/v1/delegate-key", { slot, path, body }) : ask(path, body));
 
 /** @param {string} [after] Waits for a change after this cursor. */
 export async function refreshFamily(after) {
@@ -52,6 +57,7 @@ export function useFamily(account) {
   useEffect(() => wake(), [pace]);
   useEffect(() => {
     if (state.mandates.length === 0 || familyFeature) return;
+    loadFeature("offline-key").then((module) => { offlineFeature = module; }).then(redraw, () => {});
     loadFeature("family").then((module) => { familyFeature = module; }).then(redraw, () => {});
   }, [state]);
   return state;

@@ -4,7 +4,7 @@ import { html, useEffect, useRef, useState } from "/page/vendor/preact.js";
 import { isVoucher } from "/page/claims.js";
 import { Problem, Scanner, isPayment } from "/page/codes.js";
 import { ask } from "/page/device.js";
-import { family, familyFeature } from "/page/family.js";
+import { family, familyFeature, offlineFeature } from "/page/family.js";
 import { billOf, isInvitation } from "/page/groups.js";
 import { isLogin } from "/page/laptop.js";
 import { isLocked, unlock } from "/page/lock.js";
@@ -109,7 +109,7 @@ export function Confirm({ own, uri, asked, balance, payments, credits, account: 
   const [isPoster, isOver] = [asked.standing || asked.expires > now + 86_400, asked.expires < now];
   useEffect(() => { if (isPoster && !isOver) renewLink(asked, uri, now); }, []);
   const online = credits.find((it) => it.direction === "out" && it.request === asked.request);
-  const paid = !isPoster && (payments.find((it) => it.id === asked.paid) ?? online);
+  const paid = !isPoster && (payments.find((it) => it.id === asked.paid || (it.slot && it.request === asked.request && it.counterparty === asked.payee)) ?? online);
   let [minor, wrong] = [asked.amount_minor ?? 0, ""];
   try {
     if (sum.trim()) minor = readSum(sum, currency);
@@ -122,7 +122,8 @@ export function Confirm({ own, uri, asked, balance, payments, credits, account: 
   // An older wallet cannot verify the bank's receipt offline, so it is paid in parts whenever the limit allows.
   // A minor pays online whenever possible, because only the bank can check all of the guardian's rules.
   const isMinor = family().lock_required;
-  const isAbove = minor > (isMinor ? 0 : readsReceipts(uri) ? once : Math.max(once, most)) && own?.online && !own.digits && !own.frozen && !balance.barred && !isOver && !asked.is_own && !paid;
+  const forbidden = isMinor && (offlineFeature?.minorRefusal({ payee: asked.payee, minor, now }) ?? say("minor-needs-network"));
+  const isAbove = minor > (isMinor ? (!forbidden && offlineFeature.needsReserve(minor) ? most : 0) : readsReceipts(uri) ? once : Math.max(once, most)) && own?.online && !own.digits && !own.frozen && !balance.barred && !isOver && !asked.is_own && !paid;
   const fresh = useAccount(Boolean(isAbove));
   const account = fresh === undefined ? known : fresh;
   const canOnline = isAbove && account && isOfBank(account, asked.payee);
@@ -142,11 +143,12 @@ export function Confirm({ own, uri, asked, balance, payments, credits, account: 
     return html`<${Missed} text=${say(`missed${arrived}`, about(missed.current))} why=${say(`missed-why${arrived}`)} button=${say(waits ? "show-again" : "see-payment")} go=${go}
       open=${() => go("Detail", { payment: missed.current, isFresh: true })} another=${() => setAnother(true)} />`;
   }
+  const order = { uri, amount_minor: asked.amount_minor ? null : minor, again: isPoster };
   const pay = async () => {
     if (isOnline) {
       go("Online", { payment: draft(asked, uri, minor, account, isPoster, account.asks_place ? await where() : undefined) });
     } else {
-      const { id, search_s: searchSeconds } = await ask("/v1/payments", { uri, amount_minor: asked.amount_minor ? null : minor, again: isPoster });
+      const { id, search_s: searchSeconds } = await ask("/v1/payments", order);
       const payment = await ask(`/v1/payments/${id}`);
       await look();
       go("Detail", { payment, isFresh: true, isSigned: true, searchSeconds });
@@ -157,7 +159,7 @@ export function Confirm({ own, uri, asked, balance, payments, credits, account: 
   };
   const isKept = ownName(asked.payee) !== undefined;
   const isAsking = isAbove && fresh === undefined && !account && (isMinor || minor > most);
-  let hint = wrong || (sum.trim() && minor === 0 ? say("type-sum") : !isAsking && whyNot({ own, balance, asked, minor, most, account }));
+  let hint = wrong || (sum.trim() && minor === 0 ? say("type-sum") : !isAsking && ((most > 0 && forbidden) || whyNot({ own, balance, asked, minor, most, account })));
   if (canOnline && !wrong) hint = !isOnline && hint && say("above-account", { sum: money(spendable(account, balance), currency) });
   // Nothing is known before the sum is: the account may pay it.
   if (minor === 0 && !sum.trim() && known && !own.frozen) hint = "";
@@ -171,6 +173,8 @@ export function Confirm({ own, uri, asked, balance, payments, credits, account: 
   const payFrom = familyFeature && account && isOfBank(account, asked.payee) && !(wrong || isOver || paid) &&
     html`<${familyFeature.PayFrom} minor=${minor} currency=${currency} isOnly=${Boolean(hint)} go=${go}
       draft=${async () => draft(asked, uri, minor, account, isPoster, account.asks_place ? await where() : undefined)} />`;
+  const payOffline = offlineFeature && !(wrong || isOver || paid) &&
+    html`<${offlineFeature.PayOffline} ...${{ asked, order, minor, now, look, go }} isOnline=${Boolean(payFrom)} isOnly=${Boolean(hint)} />`;
   const canPay = !hint && !isAsking && minor > 0;
   return html`<section class="screen"><${Bar} title=${say("pay-it")}><${Have} account=${account} balance=${balance} /></${Bar}>
     <${Slip} name=${called(asked)} checked=${asked.name && say("name-checked")}
@@ -181,7 +185,7 @@ export function Confirm({ own, uri, asked, balance, payments, credits, account: 
       ${asked.memo && html`<p>${asked.memo}</p>`}
       ${isPoster && !isKept && !isFull() && html`<label class="tick"><input type="checkbox" checked=${keeps} onChange=${(it) => setKeeps(it.target.checked)} />${say("keep")}</label>`}
       <p class="soft small">${isAsking ? say("joining") : isOnline ? !(isMinor && readsReceipts(uri)) && say(readsReceipts(uri) ? "online-why" : "online-older") : canPay && after} ${isOnline && account.asks_place && say("place-why")}</p>
-      <${Problem} text=${problem || hint} />${isOver && html`<${ResetClock} own=${own} look=${look} />`}${!hint && !problem && html`<${Place} />`}${payFrom}</${Slip}>
+      <${Problem} text=${problem || hint} />${isOver && html`<${ResetClock} own=${own} look=${look} />`}${!hint && !problem && html`<${Place} />`}${payFrom}${payOffline}</${Slip}>
     <${Dock}><${Back} go=${go} text=${say("not-now")} />
       ${paid && html`<button class="do" onClick=${() => go("Detail", { payment: paid })}>${say("see-payment")}</button>`}
       ${!paid && !canPay && html`<${Gap} />`}

@@ -2,6 +2,7 @@
 
 import { html } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
+import { offlineFeature } from "/page/family.js";
 import { openLock } from "/page/features/family/lock.js";
 import { change, findMandate, isInForce, otherName, pathOf, useAction } from "/page/features/family/model.js";
 import { Rules } from "/page/features/family/rules.js";
@@ -48,6 +49,7 @@ export function FamilyMember({ mandate: opened, go }) {
       ${state === "active"
         ? html`<${Today} mandate=${mandate} />`
         : html`<p class="note problem" role="status">${say(statusKey(mandate), { name })}</p>`}
+      ${offlineFeature && html`<${offlineFeature.OfflineStatus} mandate=${mandate} />`}
       <${Rules} mandate=${mandate} />${mandate.is_mandatory && html`<p class="soft small">${say("family-error-guardian-required")}</p>`}
       <div class="links">${canRevoke && button("revoke", "text")}</div></div>
     <${Dock}><${Problem} text=${problem} /><${Back} go=${go} to="Family" />

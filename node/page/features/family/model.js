@@ -13,8 +13,10 @@ import { has, say } from "/page/words.js";
  *   area: { latitude: number, longitude: number, radius_km: number } | null }} Policy
  * @typedef {{ id: string, kind: "delegation" | "minor", role: "supervisor" | "spender", state: string, currency: string,
  *   supervisor: Party, spender: Party }} Link
+ * @typedef {{ limit_minor: number, reserved_minor: number, stopped_for: string | null, key: string | null, time_zone: string,
+ *   allow_devices: string[], deny_devices: string[] }} Offline
  * @typedef {Link & { policy: Policy, template: string | null, payee_names: Record<string, string>, suspended_for: string | null,
- *   spent_today_minor: number, left_today_minor: number | null, is_mandatory: boolean }} Mandate
+ *   spent_today_minor: number, left_today_minor: number | null, is_mandatory: boolean, lock_required: boolean, offline: Offline }} Mandate
  * @typedef {Link & { mandate: string, payee: Party, amount_minor: number, memo: string | null, reason: string, expires_at: number,
  *   payment: string | null, failure: string | null }} Approval
  * @typedef {{ what: string, id: string, at: number, mandate?: string, name?: string, payee?: string, amount_minor: number,

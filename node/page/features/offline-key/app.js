@@ -28,6 +28,9 @@ export function minorRefusal(payment) {
   return rule ? phrase(rule, mandate) : "";
 }
 
+/** @param {number} minor Whether a minor's daily cap has room for this amount only in the money set aside offline. */
+export const needsReserve = (minor) => minor > (guardianship()?.left_today_minor ?? Infinity);
+
 /**
  * The confirm screen's buttons for paying with a delegate key.
  * @param {{ asked: any, order: object, minor: number, now: number, isOnline: boolean, isOnly: boolean, look: () => Promise<void>,
@@ -52,7 +55,7 @@ export function PayOffline({ asked, order, minor, now, isOnline, isOnly, look, g
       await look();
       go("Detail", { payment, isFresh: true, isSigned: true });
     });
-    return html`<button class=${isOnly ? "do sign" : "or"} disabled=${isBusy} onClick=${sign}>${phrase("offline-pay", mandate)}
+    return html`<button class=${isOnly ? "do sign" : "or"} disabled=${isBusy} onClick=${sign}>${phrase("family-pay-from", mandate)}
       <span class="small">${phrase("offline-left", mandate, balance.left_minor)}</span></button>`;
   };
   const sources = usable.filter(isInForce).map(source).filter(Boolean);

@@ -1,7 +1,6 @@
 // Delegate keys: enrolling one per delegation, reading its payments, and returning its money when the owner restricts it.
 
-import { ask } from "/page/device.js";
-import { family, refreshFamily } from "/page/family.js";
+import { askKey, family, refreshFamily } from "/page/family.js";
 import { atCounter } from "/page/online.js";
 import { isPayment } from "/page/payment.js";
 
@@ -36,9 +35,6 @@ function store(slot, key, payments = []) {
   const kept = [...keys.filter((it) => it.slot !== slot), key].filter(Boolean);
   localStorage.setItem(STORED, JSON.stringify({ keys: kept, archived: [...payments, ...archived].slice(0, ARCHIVED_MAX) }));
 }
-
-/** @type {(slot: string, path: string, body?: object) => Promise<any>} */
-const askKey = (slot, path, body) => ask("/v1/delegate-key", { slot, path, body });
 
 /** @type {(key: Key, payment: any) => any} */
 const label = ({ slot, via }, payment) => ({ ...payment, slot, via: payment.direction === "out" ? via : undefined });
@@ -83,29 +79,29 @@ async function join({ invitation, ...key }) {
 
 /** @param {Key} key */
 async function forget(key) {
-  store(key.slot, null, paymentsOf(key));
+  store(key.slot, null, paymentsOf(key).map((it) => ({ ...it, isArchived: true })));
   readings.delete(key.slot);
   await askKey(key.slot, "/v1/forget");
 }
 
 /**
  * Returns whatever a device holds above its mandate's offline limit to the account.
- * @param {(path: string, body?: any) => Promise<any>} device
  * @param {Mandate} [mandate]
+ * @param {string} [slot]
  */
-async function returnExcess(device, mandate) {
-  const excess = (await device("/v1/balance")).left_minor - (mandate?.offline.limit_minor ?? Infinity);
-  if (excess > 0) await device("/v1/recall", { amount_minor: excess });
+async function returnExcess(mandate, slot) {
+  const excess = (await askKey(slot, "/v1/balance")).left_minor - (mandate?.offline.limit_minor ?? Infinity);
+  if (excess > 0) await askKey(slot, "/v1/recall", { amount_minor: excess });
 }
 
 /** @param {Key} key */
 async function maintainKey(key) {
   const { phone, payments = [] } = readings.get(key.slot) ?? {};
-  const mandate = family().mandates.find((it) => it.id === key.mandate && it.offline.key);
+  const mandate = family().mandates.find((it) => it.id === key.mandate);
   if (key.invitation) {
     await join(key);
   } else if (phone && !phone.frozen) {
-    await returnExcess((path, body) => askKey(key.slot, path, body), mandate);
+    await returnExcess(mandate, key.slot);
   } else if (phone && !key.isClosed) {
     // Closing releases the unspent money now, not at the claim deadline. A conflict means that no grant is open.
     await askKey(key.slot, "/v1/close", {}).catch((error) => error.status === 409 || Promise.reject(error));
@@ -117,7 +113,7 @@ async function maintainKey(key) {
 
 /** @param {Mandate} mandate */
 async function maintainMandate(mandate) {
-  if (mandate.lock_required) await returnExcess(ask, mandate);
+  if (mandate.lock_required) await returnExcess(mandate);
   if (mandate.kind !== "delegation" || mandate.offline.limit_minor === 0 || mandate.offline.key || keyOf(mandate)) return;
   // Another phone of the same delegate may have enrolled a key meanwhile.
   await refreshFamily();
@@ -140,8 +136,7 @@ async function read({ slot }) {
 /** @param {{ online: boolean }} own Reads all keys, and returns their payments. */
 export async function refreshKeys(own) {
   await Promise.allSettled(stored().keys.filter((it) => !it.invitation).map(read));
-  // Without a cursor, the mandates are the stored copy, which may be outdated.
-  if (own.online && family().cursor && performance.now() >= nextMaintenance) maintain();
+  if (own.online && performance.now() >= nextMaintenance) maintain();
   const { keys, archived } = stored();
   return [...keys.flatMap(paymentsOf), ...archived];
 }
