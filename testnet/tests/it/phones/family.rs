@@ -1,6 +1,6 @@
 //! A delegate and a minor, from the invitation to an approved payment.
 
-use super::{ask, keep, keeps_page, pay};
+use super::{ask, copied, keep, keeps_page, paste, pay};
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::counter::Counter;
 
@@ -91,4 +91,30 @@ fn a_minor_asks_for_an_exception_and_stays_locked_offline() {
     ravi.sees("The lock is always on").unwrap();
     ravi.press("Set the lock").unwrap();
     ravi.sees("Type your PIN").unwrap();
+}
+
+#[test]
+#[ignore = "browser: needs chromium, page"]
+fn a_delegate_pays_without_the_bank() {
+    let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let [asha, ravi, shop] =
+        ["Asha", "Ravi", "Tea"].map(|name| bank.welcome(&driver, name, false).unwrap());
+    invite(&bank, &asha, &ravi, "Share your account");
+    open_family(&asha);
+    press_all(&asha, &["Ravi", "Change rules"]);
+    asha.write("[name=offline]", "80").unwrap();
+    asha.press("Save").unwrap();
+    let left = "return import('/page/features/offline-key/keys.js').then(({ balanceOf, keyOf }) => \
+        balanceOf(keyOf(JSON.parse(localStorage.family).mandates[0]))?.left_minor)";
+    ravi.until(|| Ok(ravi.run(left)? == 8_000), "a key with a limit").unwrap();
+    keeps_page(&ravi);
+    bank.close().unwrap();
+    ravi.reload().unwrap();
+
+    let code = bank.dir().join("code.png");
+    ask(&shop, "30", "lunch", &code);
+    pay(&ravi, &code, "Pay from Asha");
+    shop.press("Scan their screen").unwrap();
+    paste(&shop, &copied(&ravi));
+    shop.sees("Asha via Ravi").unwrap();
 }
