@@ -209,7 +209,7 @@ async fn only_the_delegate_enrols_a_key_and_only_within_every_bound() {
 
         let first = family.enrol();
         family.assert_key_is_not_the_owners(&family.bank);
-        let voucher = json!({ "amount_minor": 100, "bound_to": first.author.to_string() });
+        let voucher = json!({ "amount_minor": 5_000, "bound_to": first.author.to_string() });
         assert_eq!(
             family.login(ASHA).move_by("v", "/v1/vouchers", &voucher).1["code"],
             "no-device"
