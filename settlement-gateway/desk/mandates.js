@@ -36,8 +36,8 @@ export function Mandates({ account }) {
   /** @param {{mandates: Mandate[]}} list */
   const table = ({ mandates }) => html`<${Table} label=${say("mandates")} rows=${mandates} columns=${columns}
     empty=${say("no-mandates")} plain />`;
-  return html`<h2>${say("mandates")}</h2><${Facts} of=${[[say("field-mcc"), category]]} />
-    ${given(useData(at(["accounts", account, "mandates"])), table)}
+  return html`<div><h2>${say("mandates")}</h2><${Facts} of=${[[say("field-mcc"), category]]} />
+    <div>${given(useData(at(["accounts", account, "mandates"])), table)}</div>
     <p class="buttons"><${Offer} kind="accounts-category" account=${account} mcc=${shop?.mcc ?? undefined} />
-      <${Offer} kind="accounts-guardian" account=${account} /></p>`;
+      <${Offer} kind="accounts-guardian" account=${account} /></p></div>`;
 }

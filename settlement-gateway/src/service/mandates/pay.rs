@@ -13,6 +13,7 @@ use crate::service::idempotency::IdempotencyScope;
 use crate::service::payments::{kyc_limits, pay};
 use crate::service::policy::{enforce, refusal, via};
 use crate::service::posting::lookup;
+use crate::service::posting::post::paused;
 use crate::service::posting::transfer::key_used;
 use crate::service::safety::projection;
 use crate::service::{Service, parse};
@@ -244,7 +245,7 @@ async fn pay_under(
             return Err(blocked());
         }
         if payer.is_paused {
-            return Err(crate::service::posting::post::paused());
+            return Err(paused());
         }
     }
     payer.restrictions.requests_approval = asks;

@@ -13,6 +13,7 @@ use crate::service::policy::changes;
 use crate::service::safety::recovery_records::{self, Fact};
 use crate::storage::db::mandate_log::Change;
 use crate::storage::db::mandates::{self, Kind, Mandate};
+use hundi_journal::account::CustomerId;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -149,6 +150,6 @@ async fn set_guardian(
     }
     Ok(MinorGuardian {
         account: ward.to_string(),
-        mandate: kept.map(|it| hundi_journal::account::CustomerId(it).to_string()),
+        mandate: kept.map(|it| CustomerId(it).to_string()),
     })
 }

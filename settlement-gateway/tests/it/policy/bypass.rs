@@ -325,9 +325,7 @@ async fn no_route_bypasses_a_policy() {
                     _ => models[side].allows(payee, amount, spent[side], hour),
                 };
                 let (moved, response) = world.attempt(bank, route, &world.payees[payee], amount);
-                // A minor has no offline limit in a legacy app, so such a payment may always fail.
-                let is_right = moved == u64::from(is_allowed) * amount || moved == 0 && route == Route::CompatOffline;
-                assert!(is_right, "{route:?} moved {moved} of {amount} to {payee} at {hour} h after {spent:?}: {response}\n{:?}", models[side]);
+                assert_eq!(moved, u64::from(is_allowed) * amount, "{route:?} of {amount} to {payee} at {hour} h after {spent:?}: {response}\n{:?}", models[side]);
                 if route != Route::Refund {
                     spent[side] += moved;
                 }
