@@ -127,7 +127,7 @@ async fn approval_delay() {
         });
         delays.sort();
         let [p50, p95, max] = [50, 95, 100].map(|it| delays[delays.len() * it / 100 - 1]);
-        eprintln!("{} approvals: p50 {p50:.0?}, p95 {p95:.0?}, max {max:.0?}", delays.len());
+        eprintln!("{} approvals: p50 {p50:.2?}, p95 {p95:.2?}, max {max:.2?}", delays.len());
         assert_eq!(balance(&bank.staff, &shop.account), FUNDS + 8 * ROUNDS);
     })
     .await;

@@ -236,7 +236,7 @@ impl World {
             Route::Request => accept(&post(&payee.api, "/v1/requests", share)["id"]),
             Route::Share => {
                 let bill = json!({ "reference": new_key(), "to": to, "shares": [share], "expires_s": HOUR });
-                accept(&payee.api.ok("/v1/holds", &bill)["shares"][0]["request"])
+                accept(&minor.api.ok("/v1/holds", &bill)["shares"][0]["request"])
             }
             Route::SecondAccount => {
                 assert_eq!(pay(&minor.api, &order(None, &self.second_account, amount)).0, 200);
