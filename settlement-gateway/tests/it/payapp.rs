@@ -51,7 +51,7 @@ impl App {
         (head.status.as_u16(), body.read_json().unwrap(), head.headers)
     }
 
-    fn ask(&self, method: &str, path: &str, body: &Value) -> (u16, Value) {
+    pub(crate) fn ask(&self, method: &str, path: &str, body: &Value) -> (u16, Value) {
         let (status, answer, _) = self.send(
             method,
             path,

@@ -116,7 +116,8 @@ export function ConfirmPayee({ payee, who, ...wallet }) {
   const isNumber = !payee.alias_scope && !/\p{L}/u.test(who);
   const canSave = !payee.is_contact && payee.alias_scope !== "once";
   return html`<section class="screen"><${Bar} title=${say("pay-it")}><${Have} account=${account} balance=${balance} /></${Bar}>
-    <${Slip} name=${name} checked=${say(payee.is_shop ? "alias-shop" : "name-checked")} about=${isNumber ? who : payee.account.match(/@.*/)?.[0]}>
+    <${Slip} name=${name} checked=${say(payee.is_shop ? "alias-shop" : "name-checked")}
+      about=${isNumber ? who : payee.account.match(/@.*/)?.[0]}>
       <${Field} class="large" inputmode="decimal" label=${say("how-much", { currency: sign(currency) })} value=${amount} set=${setAmount} />
       <${Problem} text=${obstacle || problem || saving.problem} />
       <${Field} label=${say("what-for")} maxlength="140" value=${memo} set=${setMemo} />

@@ -7,6 +7,7 @@ use crate::command_line::{Process, connect, init, unused};
 use crate::counter::customer;
 use crate::events::text;
 use crate::passkeys::{self, Device};
+use crate::payapp::App;
 use serde_json::json;
 use std::fs;
 
@@ -36,10 +37,10 @@ fn the_most_verbose_telemetry_names_nobody() {
     assert_eq!(passkeys::add(&payer, &mut device).0, 200);
     assert_eq!(passkeys::log_in(&public, &mut device).0, 200);
 
-    let compat = Api::new(format!("http://{compat}"), String::new());
+    let compat = App::at(&format!("http://{compat}"));
     let user = json!({ "email": "zubeida@example.org", "password": "secret", "full_name": "Zubeida", "phone": phones[2], "role": "user" });
-    let compat = compat.with_token(text(&compat.ok("/api/auth/register", &user)["access_token"]));
-    assert_eq!(compat.post("/api/auth/register", &user).0, 400);
+    assert_eq!([0; 2].map(|_| compat.ask("POST", "/api/auth/register", &user).0), [200, 400]);
+    let compat = compat.login("zubeida@example.org", "secret");
 
     let alias = create(&payee, &json!({ "handle": "quartzmoor", "payer": phones[0] }));
     let rotated = rotate(&payee, &alias, "r");
@@ -57,11 +58,12 @@ fn the_most_verbose_telemetry_names_nobody() {
         );
         bank.get(&format!("/v1/holders?phone={who}"));
         bank.get(&format!("/v1/accounts/{who}"));
-        compat.post(
+        compat.ask(
+            "POST",
             "/api/payments/online",
             &json!({ "receiver_id": who, "receiver_name": who, "amount": 1, "nonce": who }),
         );
-        compat.get(&format!("/api/{who}"));
+        compat.ask("GET", &format!("/api/{who}"), &json!(null));
     }
     revoke(&payee, &alias);
     let refusals = bank.read(&format!("/v1/accounts/{account}/refusals")).to_string();
