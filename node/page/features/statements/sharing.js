@@ -29,7 +29,7 @@ export function StatementSharing({ go }) {
   /** @param {Consent} it */
   const card = (it) => html`<${ConsentCard} key=${it.id} consent=${it} accounts=${own.data.accounts} reload=${reload} />`;
   return html`<section class="screen st"><${Bar} title=${say("st-sharing")} />
-    <div class="body grows">${pending || own.pending || data.consents.map(card)}
+    <div class="body grows">${pending || own.pending || [...data.consents].reverse().map(card)}
       ${data?.consents.length === 0 && html`<p class="lead">${say("st-sharing-none")}</p>`}
       <p class="soft small">${say("st-sharing-hint")}</p></div>
     <${Dock}><${Small} icon="back" text=${say("back")} onClick=${() => go("Statements", { view: "family" })} />

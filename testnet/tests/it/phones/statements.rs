@@ -10,6 +10,7 @@ use hundi_testnet::harness::counter::Counter;
 fn a_line_is_tagged_and_downloaded() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let phone = bank.welcome(&driver, "Asha", false).unwrap();
+    phone.press("You have").unwrap();
     phone.press("Statements").unwrap();
     phone.press("Cash at the bank").unwrap();
     phone.write("[name=tags]", "Savings").unwrap();
