@@ -13,6 +13,9 @@ import { date, say } from "/page/words.js";
 /** @type {(alias: OwnAlias, own: unknown) => OwnAlias["state"]} A cached alias may have expired since it was fetched. */
 const stateOf = ({ state, expires_at: end }, own) => (state === "active" && end && end <= bankNow(own) ? "expired" : state);
 
+/** @param {OwnAlias} alias A long handle wraps at its separators. */
+const title = ({ handle }) => handle?.split(/(?=[._])/).map((part) => html`<wbr />${part}`) ?? say("alias-unnamed");
+
 /** @param {OwnAlias} alias */
 const terms = ({ scope, payer_name: name, expires_at: end }) => [
   (scope === "once" || !name) && say(`alias-scope-${scope}`),
@@ -28,7 +31,7 @@ export function Aliases({ own, go }) {
   const row = (/** @type {OwnAlias} */ alias) => {
     const state = stateOf(alias, own);
     return html`<li key=${alias.id}><button onClick=${() => go("Alias", { alias })}><${Seal}>@</${Seal}>
-      <span class="alias-row"><b class=${state === "active" ? "" : "gone"}>${alias.handle ?? say("alias-unnamed")}</b>
+      <span class="alias-row"><b class=${state === "active" ? "" : "gone"}>${title(alias)}</b>
         <span class="soft small">${state === "active" ? terms(alias) : say(`alias-${state}`)}</span></span>
       <${Icon} name="next" /></button></li>`;
   };
@@ -51,7 +54,7 @@ export function Alias({ alias, own, go }) {
   const revoke = () => {
     if (!isActive || confirm(say("alias-revoke-sure"))) run(changeAlias(`/v1/aliases/${alias.id}/revoke`, {}), () => go("Aliases"));
   };
-  const heading = html`<p class="name">${alias.handle ?? say("alias-unnamed")}</p><p class="soft small">${terms(alias)}</p>`;
+  const heading = html`<p class="name">${title(alias)}</p><p class="soft small">${terms(alias)}</p>`;
   const status = isActive ? html`<p>${say("alias-unnamed-why")}</p>` : html`<${Yet}>${say(`alias-${state}`)}</${Yet}>`;
   return html`<section class="screen alias"><${Bar} title=${say("alias-yours")} />
     <div class="middle">${link

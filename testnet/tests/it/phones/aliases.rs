@@ -9,6 +9,8 @@ fn an_alias_rotated_after_the_scan_is_paid_only_as_a_saved_contact() {
     let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
     let [ravi, asha] = ["Ravi", "Asha"].map(|name| bank.welcome(&driver, name, false).unwrap());
     let code = bank.dir().join("code.png");
+    ravi.sees("Pay somebody").unwrap();
+    ravi.run("document.querySelector('.purse').click()").unwrap();
     for button in ["Aliases", "New alias", "Make the alias"] {
         ravi.press(button).unwrap();
     }
