@@ -5,6 +5,7 @@ import { Problem } from "/page/codes.js";
 import { Dock, Icon, Small, Sum } from "/page/parts.js";
 import { bankNow, dayOf, takings } from "/page/payment.js";
 import { useShare } from "/page/picture.js";
+import { restRequests } from "/page/sale.js";
 import { paidTowards } from "/page/voucher-sale.js";
 import { date, day, money, say } from "/page/words.js";
 
@@ -23,7 +24,8 @@ function Tally({ count }) {
 export function Evening({ own, claims, list, balance, account, go }) {
   const now = bankNow(own);
   const [today, sum] = [dayOf(now), (minor) => money(minor, balance.currency)];
-  const sold = list.filter((it) => it.time >= today);
+  const saleIds = new Map([...restRequests(), ...claims.map((it) => [it.id, it.sale?.id])]);
+  const sold = list.filter((it) => it.time >= today).map((it) => ({ ...it, sale: saleIds.get(it.claim ?? it.request) }));
   const [all, before] = [sold, list.filter((it) => dayOf(it.time) === dayOf(today - 1))].map(takings);
   const earned = ({ settled, waits }) => settled + waits;
   const timeOf = ({ time }) => TIMES.find(([, ends]) => new Date(time * 1000).getHours() < ends)[0];

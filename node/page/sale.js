@@ -13,11 +13,18 @@ export function openSale() {
   return sale && sale.request.expires > Date.now() / 1000 - (sale.ahead ?? 0) ? sale : null;
 }
 
+const RESTS = "sale-rests";
+const RESTS_MAX = 300;
+
+/** The latest requests for the rest of a sale, as pairs of request ID and sale ID. */
+export const restRequests = () => JSON.parse(localStorage.getItem(RESTS) ?? "[]");
+
 /** Asks for a sum, which may be the rest of a `whole` sale. */
 export async function begin(minor, memo, whole) {
   const sale = { request: await ask("/v1/requests", { amount_minor: minor || null, memo }), memo, whole };
   // The request expires by the bank's clock.
   sale.ahead = (await phone())?.clock_ahead_s;
+  if (whole) localStorage.setItem(RESTS, JSON.stringify([...restRequests(), [sale.request.request, whole.id]].slice(-RESTS_MAX)));
   localStorage.setItem(KEPT, JSON.stringify(sale));
   return sale;
 }

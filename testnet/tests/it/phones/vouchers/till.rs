@@ -112,6 +112,7 @@ fn every_kind_pays_towards_a_sale_and_the_first_shop_at_a_box_wins() {
         shop.until(|| Ok(balance(&bank, "Ravi") == before + 90_000), "nine vouchers").unwrap();
         let listed = "return JSON.parse(localStorage.listed).filter((it) => it.voucher).length";
         shop.until(|| Ok(shop.run(listed)? == 9), "the bank's list").unwrap();
-        shop.sees("today ₹900").unwrap();
+        shop.press("today ₹900").unwrap();
+        shop.sees("Sales: 3").unwrap();
     });
 }
