@@ -19,7 +19,7 @@ import { Notify, keepNotified } from "/page/notify.js";
 import { Online } from "/page/online.js";
 import { Message } from "/page/parts.js";
 import { Asked, Confirm, Pay } from "/page/pay.js";
-import { isPayment, tellApart, waitsForPayee } from "/page/payment.js";
+import { bankNow, isPayment, noteClock, tellApart, waitsForPayee } from "/page/payment.js";
 import { People, Person, tellBank } from "/page/people.js";
 import { platform } from "/page/platform.js";
 import { CheckReceipt, ShowReceipt } from "/page/receipts.js";
@@ -89,6 +89,7 @@ function Wallet() {
   const look = useCallback(async () => {
     try {
       const own = await phone();
+      noteClock(own);
       if (own && !own.has_keys) {
         setKnown({ own });
         return;
@@ -113,7 +114,7 @@ function Wallet() {
   useEffect(() => {
     // Whoever closed the page in the middle of paying goes on there.
     const last = known?.payments?.find(waitsForPayee);
-    if (last && !isPutAway(last.id) && at.screen === "Home" && last.time > Date.now() / 1000 - SAME_PURCHASE_S) go("Detail", { payment: last, isFresh: true });
+    if (last && !isPutAway(last.id) && at.screen === "Home" && last.time > bankNow() - SAME_PURCHASE_S) go("Detail", { payment: last, isFresh: true });
   }, [Boolean(known?.payments)]);
   useEffect(() => {
     // Before the digits were compared, the bank says nothing of the account.

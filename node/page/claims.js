@@ -5,6 +5,7 @@
 
 import { useEffect, useState } from "/page/vendor/preact.js";
 import { ask, phone } from "/page/device.js";
+import { bankNow } from "/page/payment.js";
 import { openTable } from "/page/records.js";
 import { carries, host } from "/page/village.js";
 
@@ -28,8 +29,6 @@ export const isVoucher = (text) => /VOUCHER:/i.test(text);
 export const isPaid = ({ outcome }) => outcome === "paid" || outcome === "again";
 /** Whether a claim is paid or expected to be. */
 export const counts = (claim) => isPaid(claim) || !(claim.outcome || claim.isSecond);
-
-const now = () => Math.floor(Date.now() / 1000);
 
 const table = openTable("claims", "vouchers");
 /** All records by their `id`, as they are stored. */
@@ -142,7 +141,7 @@ const hear = (codes) => alone(async () => {
     // The box still lacks the answer.
     else if (!outcome && before.isLeft) changed.set(id, { ...before, isLeft: false });
   }
-  await write([...changed.values()], all().filter((it) => now() > it.until + (it.is_own ? KEPT_S : NEWS_S) && (it.outcome || !it.is_own)));
+  await write([...changed.values()], all().filter((it) => bankNow() > it.until + (it.is_own ? KEPT_S : NEWS_S) && (it.outcome || !it.is_own)));
 });
 
 /** How often each record was sent: one that gets no answer holds up no other. */
@@ -163,7 +162,7 @@ async function atBank() {
 }
 
 /** Whether a box needs a record. A shop's own answers warn other shops while the voucher is valid. */
-const isForBox = (it) => (it.outcome ? it.code && !it.isLeft && (!it.is_own || now() < it.until) : it.is_own);
+const isForBox = (it) => (it.outcome ? it.code && !it.isLeft && (!it.is_own || bankNow() < it.until) : it.is_own);
 
 async function atBox(name, left = some(all().filter(isForBox))) {
   const payee = all().filter((it) => it.is_own && it.payee).sort((one, other) => other.time - one.time)[0]?.payee;
@@ -184,7 +183,7 @@ const busy = new Set();
 
 async function look() {
   const isOpen = all().some((it) => !it.outcome);
-  const listens = all().some((it) => it.is_own && it.code && it.outcome === "paid" && now() < it.until + NEWS_S);
+  const listens = all().some((it) => it.is_own && it.code && it.outcome === "paid" && bankNow() < it.until + NEWS_S);
   const isWanted = isOpen || listens || carries();
   const own = isWanted && !document.hidden && (await phone().catch(() => null));
   if (!own || checking > 0) return;

@@ -7,7 +7,7 @@ import { billOf } from "/page/groups.js";
 import { unlock } from "/page/lock.js";
 import { atCounter } from "/page/online.js";
 import { Bar, Dock, Gap, Icon, Marks, Small, Sum, Yet } from "/page/parts.js";
-import { called, latest, paidVia, sureness, waitsForPayee, why } from "/page/payment.js";
+import { bankNow, called, latest, paidVia, sureness, waitsForPayee, why } from "/page/payment.js";
 import { useShare } from "/page/picture.js";
 import { platform } from "/page/platform.js";
 import { payFromPurse } from "/page/purse.js";
@@ -95,7 +95,7 @@ export function Refund({ payment, account, settle, look, go }) {
   };
   const byBank = async () => {
     const made = await payFromPurse({ amount_minor: minor }, (order) => atCounter(`/v1/payments/${ref}/refunds`, order, `back-${ref}-${before}-${minor}`));
-    const refund = { ...payment, ref: made.refund, refund_of: ref, direction: "out", kind: "refund", amount_minor: minor, returned_minor: 0, time: Math.floor(Date.now() / 1000), request: undefined };
+    const refund = { ...payment, ref: made.refund, refund_of: ref, direction: "out", kind: "refund", amount_minor: minor, returned_minor: 0, time: Math.floor(bankNow()), request: undefined };
     settle(refund);
     return refund;
   };

@@ -7,7 +7,7 @@ import { ask } from "/page/device.js";
 import { lazyScreen } from "/page/lazy.js";
 import { sendOnce } from "/page/once.js";
 import { Back, Bar, Dock, Sum, Yet } from "/page/parts.js";
-import { called } from "/page/payment.js";
+import { bankNow, called } from "/page/payment.js";
 import { payFromPurse } from "/page/purse.js";
 import { ReceiptLink } from "/page/receipts.js";
 import { Paid, Sealed, Slip } from "/page/slip.js";
@@ -44,7 +44,7 @@ export const isOfBank = ({ devices }, author) => devices.some((it) => it.is_this
 
 /** What is to be paid, as the list of payments has it. A sale has one key for good; a code on the wall one for each purchase. */
 export function draft({ request, payee, name, memo, currency }, uri, minor, { account }, isPoster, place) {
-  const time = Math.floor(Date.now() / 1000);
+  const time = Math.floor(bankNow());
   return {
     key: isPoster ? `${request}-${Date.now()}` : request,
     order: { from: account, to: uri, amount_minor: minor, place },
@@ -56,7 +56,7 @@ export function draft({ request, payee, name, memo, currency }, uri, minor, { ac
 /** The same for what somebody has asked for at the counter: the payment will have the request's number. */
 export const draftAsked = ({ id, name, memo, currency, amount_minor, hold, expires }) => ({
   ...(hold && { hold: hold.reference, held_until: expires }),
-  key: id, path: `/v1/requests/${id}/accept`, order: {}, name, memo, currency, time: Math.floor(Date.now() / 1000),
+  key: id, path: `/v1/requests/${id}/accept`, order: {}, name, memo, currency, time: Math.floor(bankNow()),
   amount_minor, returned_minor: 0, direction: "out", kind: "payment", state: "signed",
 });
 
@@ -81,7 +81,7 @@ async function send(payment) {
   }
   const keep = (sent) => save([...others(payment), ...(sent ? [sent] : [])]);
   // A gateway of an earlier release knows no shares, also none that another one has taken.
-  const unknown = (refused) => Promise.reject(kept?.held_until > Date.now() / 1000 && refused.status === 404 ? { status: 0 } : refused);
+  const unknown = (refused) => Promise.reject(kept?.held_until > bankNow() && refused.status === 404 ? { status: 0 } : refused);
   const order = ({ key, order, path = "/v1/payments", amount_minor: minor }) => payFromPurse(order, (order) => ask("/v1/counter", { path, token: login.token, key, order }), minor).catch(unknown);
   // What cannot be kept could not be asked for again.
   const { done, refused, isClear, isFull } = await sendOnce({ kept, fresh: payment, keep, send: order }).catch(() => ({ isFull: true }));

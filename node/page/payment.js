@@ -33,8 +33,13 @@ export const paidVia = ({ via, kind }) => via && kind === "payment" && say("paid
 /** What is said aloud when money has come. */
 export const spoken = (sum, name) => say(name ? "say-received" : "say-received-alone", { sum, name });
 
-/** What the bank's clock shows, seconds. */
-export const bankNow = (own) => Date.now() / 1000 - (own?.clock_ahead_s ?? 0);
+let latestAheadS;
+
+/** Records the device's current clock correction for `bankNow`. */
+export const noteClock = (own) => { latestAheadS = own?.clock_ahead_s; };
+
+/** What the bank's clock shows, seconds. The correction in `own` applies only until one has been noted. */
+export const bankNow = (own) => Date.now() / 1000 - (latestAheadS ?? own?.clock_ahead_s ?? 0);
 
 /** When the day of a moment begins, seconds. */
 export const dayOf = (seconds) => new Date(seconds * 1000).setHours(0, 0, 0, 0) / 1000;
@@ -67,7 +72,7 @@ export function sureness(payment) {
 
 /** What the bank has to hear of soon, so that it still pays. */
 export const isUrgent = ({ direction, state, claim_until: until }) =>
-  direction === "in" && state === "received" && until - Date.now() / 1000 < URGENT_S;
+  direction === "in" && state === "received" && until - bankNow() < URGENT_S;
 
 /** Whether this device has paid, and the payee has not said anything yet. */
 export const waitsForPayee = (payment) =>

@@ -1,6 +1,7 @@
 // The sale that is open: one request until it is paid or taken back, whatever becomes of the page meanwhile.
 
 import { ask, phone } from "/page/device.js";
+import { bankNow } from "/page/payment.js";
 
 const KEPT = "sale";
 
@@ -10,7 +11,7 @@ export const storedSale = () => JSON.parse(localStorage.getItem(KEPT) ?? "null")
 /** The request that waits to be paid, with what it is for; nothing when there is none. */
 export function openSale() {
   const sale = storedSale();
-  return sale && sale.request.expires > Date.now() / 1000 - (sale.ahead ?? 0) ? sale : null;
+  return sale && sale.request.expires > bankNow({ clock_ahead_s: sale.ahead }) ? sale : null;
 }
 
 const RESTS = "sale-rests";

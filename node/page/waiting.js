@@ -6,7 +6,7 @@ import { familyFeature } from "/page/family.js";
 import { NOTICES, billOf } from "/page/groups.js";
 import { atCounter, unanswered } from "/page/online.js";
 import { Back, Bar, Dock, Icon, Seal } from "/page/parts.js";
-import { called, isUrgent, sureness, waitsForPayee } from "/page/payment.js";
+import { bankNow, called, isUrgent, sureness, waitsForPayee } from "/page/payment.js";
 import { cancelled, noteCancelled } from "/page/sale.js";
 import { isNews, lastMoment } from "/page/taken.js";
 import { carries, choose, counted, unasked } from "/page/village.js";
@@ -59,8 +59,7 @@ const LIMIT_WARNING_S = 24 * 3600;
 
 /** Warns that the offline limit is about to expire. */
 function ofLimit({ expiry, left_minor: left }, own) {
-  const bankNow = Date.now() / 1000 - (own?.clock_ahead_s ?? 0);
-  if (!own || !expiry || left === 0 || expiry - bankNow > LIMIT_WARNING_S) return [];
+  if (!own || !expiry || left === 0 || expiry - bankNow(own) > LIMIT_WARNING_S) return [];
   return [html`<${Card} key="limit" mark="!" text=${say("limit-expires", { day: weekday(expiry), time: clock(expiry) })} />`];
 }
 

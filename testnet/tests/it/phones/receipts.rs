@@ -68,6 +68,12 @@ fn an_offline_shop_counts_a_payment_from_the_account_once() {
     let saved = "return JSON.parse(localStorage.people).people[0].link";
     asha.until(|| Ok(asha.run(saved)? == newer), "the newer code").unwrap();
 
+    // A sale outlives the clock correction under which it began.
+    let script = "const request = { expires: Date.now() / 1000 + 3600 };
+        localStorage.sale = JSON.stringify({ request, ahead: -86400 });
+        return import('/page/sale.js').then((it) => it.openSale() !== null)";
+    assert_eq!(ravi.run(script).unwrap(), true);
+
     // A clock's error and the time that it shows to have passed between two runs, in minutes.
     for (ahead, gap, was_set) in
         [(20, -19, true), (20, 600, false), (-1_440, 1_445, true), (-20, 600, false)]
