@@ -14,7 +14,8 @@ const modules = new Map();
 
 /** Whether a newer version has taken over the cache. Its features may not fit the code that is running. */
 let isOutdated = false;
-if (navigator.serviceWorker?.controller) navigator.serviceWorker.addEventListener("controllerchange", () => { isOutdated = true; });
+let isControlled = Boolean(navigator.serviceWorker?.controller);
+navigator.serviceWorker?.addEventListener("controllerchange", () => { [isOutdated, isControlled] = [isControlled, true]; });
 
 /** @param {string} href */
 const loadStyles = (href) => new Promise((onload, onerror) => {
@@ -44,8 +45,11 @@ export function screenToResume() {
   return stored && JSON.parse(stored);
 }
 
-/** Reloads into the bank's current version, the only one whose features it serves. Browsers also never retry a failed import. */
-async function updateAndReload() {
+/**
+ * Reloads into the bank's current version, the only one whose features it serves. Browsers also never retry a failed import.
+ * @param {AbortSignal} signal Aborted when the user leaves the screen, and may have begun to pay.
+ */
+async function updateAndReload(signal) {
   /** @type {(target: EventTarget, event: string) => Promise<unknown>} */
   const next = (target, event) => new Promise((resolve) => {
     target.addEventListener(event, resolve);
@@ -54,11 +58,11 @@ async function updateAndReload() {
   const registration = await navigator.serviceWorker?.getRegistration();
   await registration?.update().catch(() => {});
   if (registration?.installing) await next(registration.installing, "statechange");
-  if (registration?.waiting) {
+  if (registration?.waiting && !signal.aborted) {
     registration.waiting.postMessage("begin");
     await next(navigator.serviceWorker, "controllerchange");
   }
-  location.reload();
+  if (!signal.aborted) location.reload();
 }
 
 /**
@@ -89,15 +93,22 @@ export const lazyPart = (feature, name) => (/** @type {any} */ props) => {
 export const lazyScreen = (feature, name) => (/** @type {any} */ props) => {
   const { module, hasFailed } = useFeature(feature);
   const [isRetrying, setRetrying] = useState(false);
-  const retry = () => {
-    setRetrying(true);
+  const retry = () => setRetrying(true);
+  useEffect(() => {
+    if (!isRetrying) return;
+    const leaving = new AbortController();
     sessionStorage.setItem(RESUME, JSON.stringify(props.route));
-    updateAndReload();
-  };
+    updateAndReload(leaving.signal);
+    return () => {
+      leaving.abort();
+      sessionStorage.removeItem(RESUME);
+    };
+  }, [isRetrying]);
   useEffect(() => { if (!module && isOutdated) retry(); }, []);
   if (module) return html`<${module[name]} ...${props} />`;
   if (!hasFailed || isRetrying) {
-    return html`<section class="screen" aria-busy="true"><p class="opening" role="status">${say("feature-loading")}</p></section>`;
+    return html`<section class="screen" aria-busy="true"><p class="opening" role="status">${say("feature-loading")}</p>
+      ${isRetrying && html`<${Dock}><${Back} go=${props.go} /></${Dock}>`}</section>`;
   }
   return html`<section class="screen"><${Bar} title=${say("feature-missing")} />
     <div class="middle"><p role="status">${say("feature-missing-why")}</p></div>

@@ -38,7 +38,10 @@ self.addEventListener("install", (event) => {
 
 self.addEventListener("activate", (event) => {
   const forget = async () => {
-    const names = (await caches.keys()).filter((name) => name !== KEPT);
+    // Caches are listed oldest first. A later one may belong to a newer version, which would be left without its files.
+    const all = await caches.keys();
+    const hasSuccessor = self.registration.installing || self.registration.waiting;
+    const names = hasSuccessor ? all.slice(0, all.indexOf(KEPT)) : all.filter((name) => name !== KEPT);
     await Promise.all(names.map((name) => caches.delete(name)));
     await self.clients.claim();
   };
