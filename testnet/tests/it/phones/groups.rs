@@ -271,7 +271,7 @@ fn who_was_long_away_or_has_an_older_page_catches_up_and_who_was_removed_does_no
     meena.press("Pay somebody").unwrap();
     meena.sees("paste").unwrap();
     paste(meena, &link);
-    meena.sees("your bank's newest wallet").unwrap();
+    meena.sees("Not on this phone yet").unwrap();
     meena.press("Try again").unwrap();
     meena
         .until(|| Ok(meena.text().is_ok_and(|it| it.contains("You are invited"))), "the invitation")
