@@ -1,4 +1,4 @@
-// A bill at the bank, which holds each one's share until all have paid. Only its parties can ask the bank; they report to the group.
+// A bill at the bank, which holds each one's share until all have paid. Members who reach the bank report its state to the group.
 
 import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { ask } from "/page/device.js";
@@ -50,15 +50,14 @@ const progress = (hold) => (!hold || hold.state === "absent" ? -1 : hold.state =
 const checked = new Map();
 
 /** Copies the bank's answers into the group, where they count in everybody's balances. */
-export async function reportHolds({ id, group, summary }, isOnline) {
+export async function reportHolds({ id, summary }, isOnline) {
   let asked = 0;
-  for (const { id: bill, reference, hold, due, payers } of summary.bills.filter((it) => it.is_asked && it.hold?.state !== "paid")) {
+  for (const { id: bill, reference, hold } of summary.bills.filter((it) => it.is_asked && it.hold?.state !== "paid")) {
     const isDue = !(performance.now() < checked.get(reference) + (hold?.state === "open" ? CHECK_OPEN : CHECK_FAILED));
     if (isOnline && isDue && asked++ < ASKED_MAX) {
       const error = await atCounter(`/v1/holds/${reference}`).catch((it) => it);
       if (!error || error.cause) checked.set(reference, performance.now());
-      // The bank gives the same answer to a member who is no party.
-      const isAbsent = error?.cause === "no-hold" && !hold && (due[group.me] || payers[group.me]);
+      const isAbsent = error?.cause === "no-hold" && !hold;
       if (isAbsent) await act(id, { hold: { bill, hold: { attempt: 0, state: "absent", shares: [], expires: 0 } } });
     }
     if (progress(holds[reference]) > progress(hold)) await act(id, { hold: { bill, hold: holds[reference] } });

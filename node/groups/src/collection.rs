@@ -1,5 +1,5 @@
-//! The state of a bill's escrow hold. The bank reports it only to the hold's parties, whose wallets
-//! copy it into the document so that all members compute the same balances.
+//! The state of a bill's escrow hold. Wallets copy it from the bank into the document, so that all
+//! members compute the same balances, even offline.
 
 use crate::document::Document;
 use serde::{Deserialize, Serialize};

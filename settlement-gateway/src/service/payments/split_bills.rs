@@ -58,17 +58,14 @@ fn is_bill(hold: &Hold) -> bool {
     matches!(hold.terms.purpose, Purpose::Shares { .. })
 }
 
-/// Whether the customer is a hold's payer, payee or creator. Other group members learn its state
-/// from the parties' wallets.
-fn is_party(me: &Customer, hold: &Hold) -> bool {
-    hold.terms.parties().chain([hold.terms.owner]).any(|it| owns_account(me, &it.to_string()))
+/// A bill's random reference grants read access, because group members without a share need its
+/// state too. Other holds are visible only to their payer, payee and creator.
+fn can_read(me: &Customer, hold: &Hold) -> bool {
+    is_bill(hold)
+        || hold.terms.parties().chain([hold.terms.owner]).any(|it| owns_account(me, &it.to_string()))
 }
 
 async fn render_bill(app: &Service, me: &Customer, hold: Hold) -> Result<HoldResponse, Problem> {
-    if !is_party(me, &hold) {
-        let detail = "this bill was already submitted and you have no share in it: ask its payee";
-        return Err(Problem::forbidden(detail).with_code("no-party"));
-    }
     holds::render(app, hold, me.accounts.iter().map(|(own, _)| *own).collect()).await
 }
 
@@ -222,7 +219,7 @@ async fn resolve_share(
 }
 
 async fn show(Call { app, by: me, at: id, .. }: Call) -> Result<HoldResponse, Problem> {
-    let hold = latest(&app, &id).await?.filter(|it| is_party(&me, it)).ok_or_else(missing)?;
+    let hold = latest(&app, &id).await?.filter(|it| can_read(&me, it)).ok_or_else(missing)?;
     render_bill(&app, &me, hold).await
 }
 

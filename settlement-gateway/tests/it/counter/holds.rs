@@ -87,9 +87,11 @@ async fn shares_are_held_return_when_one_says_no_and_are_passed_on_when_all_have
         assert_eq!(bank.post("/v1/accounts", &as_pot).0, 400);
 
         let (stranger, _) = customer(bank, &people, "Dev", "+91 98765 43214", 0);
-        assert_eq!(stranger.get(&path).1["code"], "no-hold");
-        assert_eq!(stranger.post("/v1/holds", &bill(&all)).1["code"], "no-party");
-        assert_eq!(meena.read(&path)["state"], "open");
+        // A group member without a share follows the bill by its reference.
+        let followed = stranger.read(&path);
+        assert_eq!(followed["state"], "open");
+        assert!(followed["shares"].as_array().unwrap().iter().all(|it| it["request"].is_null()));
+        assert_eq!(stranger.ok("/v1/holds", &bill(&all)), followed);
         assert_eq!(stranger.post(&format!("{path}/cancel"), &json!({})).1["code"], "no-party");
         assert_eq!(meena.ok(&request(meena, "decline"), &json!({}))["state"], "declined");
         assert_eq!(balances(bank, &all), [1_000; 3]);
