@@ -21,6 +21,8 @@ const DAYS = [1, 7, 30];
 
 let holds = recall(HOLDS);
 const watchers = new Set();
+/** When the bank last answered about each bill, so that the background does not repeat a screen's query. */
+const checked = new Map();
 
 let token = null;
 
@@ -30,6 +32,7 @@ async function atCounter(path, order) {
   try {
     token ??= (await ask("/v1/logins/device", {})).token;
     const hold = await ask("/v1/counter", { path, token, order });
+    checked.set(hold.reference, performance.now());
     const before = holds[hold.reference];
     // An answer that was long on its way takes nothing back.
     if (before?.attempt === hold.attempt && before.state !== "open" && hold.state === "open") return;
@@ -46,9 +49,6 @@ async function atCounter(path, order) {
 /** Orders the states of a bill's collections. */
 const progress = (hold) => (!hold || hold.state === "absent" ? -1 : hold.state === "paid" ? Infinity : 2 * hold.attempt + Number(hold.state !== "open"));
 
-/** When each bill was last checked in the background. */
-const checked = new Map();
-
 /** Copies the bank's answers into the group, where they count in everybody's balances. */
 export async function reportHolds({ id, summary }, isOnline) {
   let asked = 0;
@@ -56,11 +56,13 @@ export async function reportHolds({ id, summary }, isOnline) {
     const isDue = !(performance.now() < checked.get(reference) + (hold?.state === "open" ? CHECK_OPEN : CHECK_FAILED));
     if (isOnline && isDue && asked++ < ASKED_MAX) {
       const error = await atCounter(`/v1/holds/${reference}`).catch((it) => it);
-      if (!error || error.cause) checked.set(reference, performance.now());
+      if (error?.cause) checked.set(reference, performance.now());
       const isAbsent = error?.cause === "no-hold" && !hold;
       if (isAbsent) await act(id, { hold: { bill, hold: { attempt: 0, state: "absent", shares: [], expires: 0 } } });
     }
-    if (progress(holds[reference]) > progress(hold)) await act(id, { hold: { bill, hold: holds[reference] } });
+    // A failure stored in an earlier session may have been followed by a paid attempt.
+    const isCurrent = checked.has(reference) || holds[reference]?.state === "paid";
+    if (isCurrent && progress(holds[reference]) > progress(hold)) await act(id, { hold: { bill, hold: holds[reference] } });
   }
 }
 

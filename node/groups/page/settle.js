@@ -77,7 +77,8 @@ export function Settle(props) {
   const own = transfers.filter((it) => [it.from, it.to].includes(group.me));
   const debts = isFormer ? own : [...new Set([...own, ...transfers])];
   const collecting = bills.filter(({ is_asked: isAsked, hold }) => isAsked && !hasFailed(hold) && (!hold || hold.state === "open"));
-  const isSettled = transfers.length === 0 && accounts.every((it) => it.balance === 0) && payments.every((it) => it.state !== "pending");
+  const isSettled = transfers.length === 0 && accounts.every((it) => it.balance === 0) && collecting.every((it) => it.hold)
+    && payments.every((it) => it.state !== "pending");
   const clear = trying(() => confirm(say("g-clear-sure")) && act("clear"));
   const balances = accounts.filter((it) => !it.is_gone || it.balance !== 0).map((it) => html`<li key=${it.id} class="part">
     <${Seal} name=${it.name} /><span class="who">${nameOf(group, it.id)}</span><span class="small">

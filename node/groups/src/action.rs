@@ -217,6 +217,7 @@ impl Group {
         let summary = self.summary();
         if !summary.transfers.is_empty()
             || summary.accounts.iter().any(|it| it.balance != 0)
+            || summary.bills.iter().any(|it| it.heading.is_asked && it.hold.is_none())
             || summary.payments.iter().any(|it| it.record.state == State::Pending)
         {
             return Err(Refusal::Missing);

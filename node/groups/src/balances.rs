@@ -3,6 +3,7 @@
 //! Every amount is booked as a transfer or an exact division, so balances sum to zero.
 
 use crate::collection::{Collection, State};
+use crate::document::Document;
 use crate::group::Group;
 use crate::legacy;
 use crate::people::hex;
@@ -119,7 +120,9 @@ struct Books<'a> {
 }
 
 impl Books<'_> {
-    fn book(&mut self, bill: Bill, hold: Option<Collection>, payments: &[Payment]) -> Expense {
+    fn book(&mut self, bill: Bill, document: &Document, payments: &[Payment]) -> Expense {
+        let hold = document.collection(&bill.heading.id);
+        let is_legacy = document.has_legacy_collection(&bill.heading.id);
         let people = self.people;
         let by_device = |device: &str| people.iter().position(|it| it.member.device == device);
         let running = hold.as_ref().filter(|it| it.is_running());
@@ -151,9 +154,11 @@ impl Books<'_> {
             if rest > 0 {
                 due.insert(part.member.clone(), rest);
             }
-            // Until the bank's answer is known, the share may have been paid.
+            // Until the bank's answer is known, the share may have been paid. An older wallet's
+            // collection is presumed paid, so that an upgrade does not bring back old debts.
             if bill.heading.is_asked && hold.is_none() {
-                self.collecting.pay([Some(index), payee], rest);
+                let target = if is_legacy { &mut self.balances } else { &mut self.collecting };
+                target.pay([Some(index), payee], rest);
             }
         }
         if let Some(hold) = running {
@@ -207,10 +212,7 @@ impl Group {
         for Payment { record, .. } in payments.iter().filter(|it| it.counts) {
             books.balances.pay(record.parties(&people), record.minor);
         }
-        let book = |bill: Bill| {
-            let hold = document.collection(&bill.heading.id);
-            books.book(bill, hold, &payments)
-        };
+        let book = |bill: Bill| books.book(bill, document, &payments);
         let mut bills: Vec<_> = bills.into_iter().rev().map(book).collect();
         let Books { balances, collecting: mut open, .. } = books;
         balances.0.iter().enumerate().for_each(|(person, minor)| open.add(person, *minor));

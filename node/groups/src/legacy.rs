@@ -41,6 +41,14 @@ impl Document {
         !self.text(&format!("m/{member}/version")).is_empty()
     }
 
+    /// Whether an older wallet asked the bank to collect a bill. It never recorded the outcome.
+    pub(crate) fn has_legacy_collection(&self, bill: &str) -> bool {
+        self.versions(&format!("b/{bill}/asked")).any(|asked| {
+            asked.text != FIXED
+                && self.versions(&about(&asked.by, "version")).all(|it| it.stamp > asked.stamp)
+        })
+    }
+
     /// Encodes payers as the value of a bill's `to` key.
     pub(crate) fn encode_payers(&self, amounts: &BTreeMap<String, u64>) -> String {
         let ids: Vec<_> = amounts.keys().filter(|it| amounts[*it] > 0).collect();

@@ -22,6 +22,8 @@ mod people;
 mod sealing;
 mod settlement;
 pub mod split;
+#[cfg(test)]
+mod tests;
 pub mod view;
 
 pub use group::{Group, Invitation, Person, Refusal, SyncOutcome, Trouble};

@@ -62,7 +62,11 @@ fn is_bill(hold: &Hold) -> bool {
 /// state too. Other holds are visible only to their payer, payee and creator.
 fn can_read(me: &Customer, hold: &Hold) -> bool {
     is_bill(hold)
-        || hold.terms.parties().chain([hold.terms.owner]).any(|it| owns_account(me, &it.to_string()))
+        || hold
+            .terms
+            .parties()
+            .chain([hold.terms.owner])
+            .any(|it| owns_account(me, &it.to_string()))
 }
 
 async fn render_bill(app: &Service, me: &Customer, hold: Hold) -> Result<HoldResponse, Problem> {
