@@ -2,7 +2,7 @@
 
 import { html, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
-import { familyFeature } from "/page/family.js";
+import { family, familyFeature } from "/page/family.js";
 import { NOTICES, billOf } from "/page/groups.js";
 import { atCounter, unanswered } from "/page/online.js";
 import { Back, Bar, Dock, Icon, Seal } from "/page/parts.js";
@@ -30,6 +30,10 @@ function Asks({ request, answered, go }) {
 /** Reminders and failed collections. */
 const ofGroups = (currency, go) => Object.values(JSON.parse(localStorage.getItem(NOTICES) ?? "{}")).slice(0, 2).map(({ key, text, name, minor, start }) =>
   html`<${Card} key=${key} name=${name} text=${say(text, { name, sum: money(minor, currency) })}><button class="or" onClick=${() => go("Groups", { start })}>${say("look")}</button></${Card}>`);
+
+/** A request to read the customer's statements. */
+const ofConsent = (name, go) => (name ? [html`<${Card} key="consent" name=${name} text=${say("st-owner-requested", { name })}>
+  <button class="or" onClick=${() => go("StatementSharing")}>${say("look")}</button></${Card}>`] : []);
 
 /** A box that a shop or the bank has named, and what a courier has on the way. */
 function ofVillage(own, go) {
@@ -96,6 +100,7 @@ export function cards({ own, account, balance, payments, claims, credits, reques
     ...ofVouchers(claims, balance.currency, go),
     ...ofLimit(balance, own),
     ...(familyFeature?.noticeCards(go) ?? []),
+    ...ofConsent(account && family().consent_requester, go),
     ...ofGroups(balance.currency, go),
     ...(own ? ofVillage(own, go) : []),
   ];

@@ -170,6 +170,27 @@ async fn totals_reconcile_with_offline_payments_vouchers_refunds_and_recalls() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn offline_refunds_reduce_the_totals_and_tags_of_their_payment() {
+    run(|bank, public| {
+        let (asha, _, mut phone) = wallet(bank, public, "Asha", 11);
+        let (shop, _, mut till) = wallet(bank, public, "Shop", 12);
+        let paid = phone.pay(&till, 700);
+        bank.submit(&[paid.item]);
+        for (minor, spends) in [(100, false), (50, true)] {
+            bank.submit(&[till.refund(&phone, paid.id, minor, spends).item]);
+        }
+        for (api, change, expected) in [(&asha, -700, [0, 550]), (&shop, 700, [550, 0])] {
+            label(api, "combined", &line(api, "combined", change), json!({ "tags": ["tea"] }));
+            let view = summary(api, "business");
+            assert_eq!(flows(&view)[..2], expected);
+            assert_eq!(flows(&view["tags"][0])[..2], expected);
+            assert_reconciled(api);
+        }
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn own_transfers_are_neither_income_nor_spending_and_currencies_stay_apart() {
     run(|bank, public| {
         let (asha, first) = customer(bank, public, "Asha", "98765 43210", 10_000);

@@ -2,7 +2,7 @@
 
 use crate::{BANK, amount};
 use hundi_ledger::ask::DeviceRequest;
-use hundi_ledger::body::{GrantRequest, Payment, Plaintext};
+use hundi_ledger::body::{GrantRequest, Payment, Plaintext, Refund};
 use hundi_ledger::codec::Text;
 use hundi_ledger::id::{AuthorId, Hash, NetworkId, RequestId, SealingKey, Serial, Signature};
 use hundi_ledger::log::Log;
@@ -115,6 +115,14 @@ impl Person {
             group: None,
         });
         self.write(Kind::PAYMENT, serial, amount(minor), Some(sealing), &plaintext)
+    }
+
+    /// Refunds a payment from the account or, if `spends`, from the first grant.
+    pub fn refund(&mut self, payer: &Self, original: Hash, minor: u64, spends: bool) -> Made {
+        let (Payee { author: payee, sealing }, sum) = (payer.into(), amount(minor));
+        let plaintext = Plaintext::Refund(Refund { payee, original, sum, memo: Text::default() });
+        let spent = if spends { sum } else { Amount::ZERO };
+        self.write(Kind::REFUND, 1, spent, Some(sealing), &plaintext)
     }
 
     /// Asks for the next grant, under the one with that serial; 0 leaves the limit to the bank.

@@ -21,7 +21,8 @@ import { has, say } from "/page/words.js";
  *   payment: string | null, failure: string | null }} Approval
  * @typedef {{ what: string, id: string, at: number, mandate?: string, name?: string, payee?: string, amount_minor: number,
  *   currency: string }} Notice
- * @typedef {{ mandates: Mandate[], approvals: Approval[], notices: Notice[], lock_required?: boolean, cursor?: string }} Family
+ * @typedef {{ mandates: Mandate[], approvals: Approval[], notices: Notice[], lock_required?: boolean, cursor?: string,
+ *   consent_requester?: string }} Family
  * @typedef {{ family: Family, own: any, account: any, balance: any, list: any[], go: (screen: string, props?: object) => void }} Props
  */
 

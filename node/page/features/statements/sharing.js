@@ -1,6 +1,7 @@
 // Consent to share statements: the list that both sides see, and the form that offers or requests one.
 
 import { html, useState } from "/page/vendor/preact.js";
+import { refreshFamily } from "/page/family.js";
 import { request, useAction, useConsents, useResource } from "/page/features/statements/api.js";
 import { monthName } from "/page/features/statements/calendar.js";
 import { AccountChoice, Select, chosenAccounts } from "/page/features/statements/controls.js";
@@ -26,8 +27,13 @@ import { date, say, shortDay, span } from "/page/words.js";
 /** @param {{ go: Go }} props */
 export function StatementSharing({ go }) {
   const [{ data, pending, reload }, own] = [useConsents(), useResource("/v1/accounts")];
+  const changed = () => {
+    reload();
+    // Removes an answered request from the home screen.
+    refreshFamily().catch(() => {});
+  };
   /** @param {Consent} it */
-  const card = (it) => html`<${ConsentCard} key=${it.id} consent=${it} accounts=${own.data.accounts} reload=${reload} />`;
+  const card = (it) => html`<${ConsentCard} key=${it.id} consent=${it} accounts=${own.data.accounts} reload=${changed} />`;
   return html`<section class="screen st"><${Bar} title=${say("st-sharing")} />
     <div class="body grows">${pending || own.pending || [...data.consents].reverse().map(card)}
       ${data?.consents.length === 0 && html`<p class="lead">${say("st-sharing-none")}</p>`}
@@ -80,7 +86,7 @@ export function StatementConsent({ role, go }) {
   });
   return html`<section class="screen st"><${Bar} title=${say(`st-new-${role}`)} />
     <div class="body grows">${own.pending || html`<form id="st-form" class="lines" onSubmit=${submit}>
-      <label>${say("st-who")}<input name="who" required inputmode="tel" autocomplete="off" onInput=${() => setPerson(null)} /></label>
+      <label>${say("st-who")}<input name="who" required autocapitalize="none" autocomplete="off" onInput=${() => setPerson(null)} /></label>
       <p class="lead" role="status">${person?.name}</p>
       ${person && html`<label>${say("st-purpose")}
         <input name="purpose" required maxlength="80" defaultValue=${say("st-purpose-example")} /></label>

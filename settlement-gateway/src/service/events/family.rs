@@ -13,6 +13,7 @@ use crate::service::error::Problem;
 use crate::service::mandates::approvals;
 use crate::service::safety::projection;
 use crate::service::{Service, mandates};
+use crate::storage::db::consents;
 use crate::storage::db::mandates::{of_accounts, person_accounts};
 use hundi_journal::account::CustomerId;
 use notices::FamilyNotice;
@@ -45,6 +46,9 @@ pub(crate) struct FamilyView {
     mandates: Vec<MandateResponse>,
     approvals: Vec<ApprovalResponse>,
     notices: Vec<FamilyNotice>,
+    /// The name of a customer whose request to read statements awaits an answer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    consent_requester: Option<String>,
 }
 
 pub(crate) fn is_family_event(event: &Event) -> bool {
@@ -75,13 +79,13 @@ async fn next_change(
 
 /// Builds the view for the person who owns `account`.
 pub(crate) async fn view(app: &Service, account: CustomerId) -> Result<FamilyView, Problem> {
-    let found = app.with_db(move |db| {
+    let found = app.with_db_at(move |db, now| {
         let accounts = person_accounts(db, &account)?;
-        Ok((of_accounts(db, &accounts)?, accounts))
+        Ok((of_accounts(db, &accounts)?, consents::requester_name(db, &accounts, now)?, accounts))
     });
-    let ((all, accounts), now) = (found.await?, app.clock.now());
+    let ((all, consent_requester, accounts), now) = (found.await?, app.clock.now());
     if all.is_empty() {
-        return Ok(FamilyView::default());
+        return Ok(FamilyView { consent_requester, ..FamilyView::default() });
     }
     // Take the cursor first, so that a change during the reads below ends the next wait.
     let cursor = feed::head(app).await?;
@@ -91,6 +95,7 @@ pub(crate) async fn view(app: &Service, account: CustomerId) -> Result<FamilyVie
         cursor: all.iter().any(|it| it.is_open(now)).then(|| cursor.to_string()),
         lock_required: mandates.iter().any(|it| it.lock_required && it.role == Role::Spender),
         mandates,
+        consent_requester,
         approvals: approvals::list(app, accounts.clone(), now.saturating_sub(APPROVAL_SECONDS))
             .await?,
         notices: notices::list(app, accounts).await?,

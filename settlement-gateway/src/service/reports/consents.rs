@@ -7,7 +7,9 @@ use crate::service::command::{act, change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
+use crate::service::payments::aliases::single_use;
 use crate::service::payments::payees;
+use crate::service::posting::holds;
 use crate::service::safety::projection::catch_up;
 use crate::service::safety::recovery_records::{self, Fact};
 use crate::service::{Service, random, validate};
@@ -58,7 +60,7 @@ enum ConsentRole {
 struct NewConsent {
     /// `owner` shares your statements at once; `viewer` requests theirs.
     role: ConsentRole,
-    /// The other customer's phone number, account number or device.
+    /// The other customer's alias, phone number, account number or device.
     with: String,
     purpose: String,
     scope: ConsentScope,
@@ -100,15 +102,22 @@ struct ConsentList {
     consents: Vec<ConsentResponse>,
 }
 
-/// Lists the customer's open consents. Ends expired ones, so that setting the clock back cannot revive them.
+/// Lists the customer's open consents. Access stops by the system clock, because bank time can lag.
 pub(super) async fn open(app: &Service, me: &Customer) -> Result<Vec<Consent>, Problem> {
+    let (all, now) = (load(app, me).await?, app.clock.now());
+    Ok(all.into_iter().filter(|it| now < it.expires_at).collect())
+}
+
+/// Ends the customer's expired consents and returns the others. Ending is permanent, so it follows
+/// bank time, which resists clock jumps.
+async fn load(app: &Service, me: &Customer) -> Result<Vec<Consent>, Problem> {
     if me.api_key.is_some() {
         let detail = "API keys cannot read shared statements: log in as the customer";
         return Err(Problem::forbidden(detail).with_code("customer-only"));
     }
     // Another gateway may have crashed between journalling a withdrawal and applying it.
     catch_up(app).await?;
-    let (own, now) = (me.all_accounts(), app.clock.now());
+    let (own, now) = (me.all_accounts(), holds::bank_time(app).await?);
     let all = app.with_db(move |db| consents::involving(db, &own)).await?;
     let (open, expired): (Vec<_>, Vec<_>) = all.into_iter().partition(|it| now < it.expires_at);
     end(app, &expired).await?;
@@ -161,12 +170,14 @@ async fn create(
     // A gateway of format 2 would skip the withdrawal.
     recovery_records::require_format_3(&app).await?;
     app.cache.check_lookup_rate(&me.key)?;
-    let (own, other) = (me.account(None)?.0, payees::find(&app, &body.with, &[]).await?.0);
+    let named = payees::resolve_payee(&app, &me, &body.with, &[]).await?;
+    named.alias.iter().try_for_each(|it| single_use::require_reusable(it.terms()))?;
+    let (own, other) = (me.account(None)?.0, named.account.0);
     if me.owns(&other) {
         return Err(Problem::input("this is your own account: name another customer")
             .with_code("own-account"));
     }
-    let (now, was_requested) = (app.clock.now(), body.role == ConsentRole::Viewer);
+    let (now, was_requested) = (holds::start_time(&app).await?, body.role == ConsentRole::Viewer);
     let (owner, viewer) = if was_requested { (other.0, own.0) } else { (own.0, other.0) };
     let month = app.state.config.zone.day(now).first_of_month();
     let new = Consent {
@@ -187,7 +198,10 @@ async fn create(
         granted_at: (!was_requested).then_some(now),
         last_used_at: None,
     };
-    let existing = open(&app, &me).await?;
+    let (existing, lapsed): (Vec<_>, Vec<_>) =
+        load(&app, &me).await?.into_iter().partition(|it| now < it.expires_at);
+    // Correcting the clock must not revive a consent beside its replacement.
+    end(&app, &between_same_parties(&app, &new, &lapsed).await?).await?;
     if let Some(earlier) = between_same_parties(&app, &new, &existing).await?.pop() {
         let terms = |it: &Consent| {
             (
@@ -237,7 +251,7 @@ async fn grant(
 }
 
 async fn withdraw(Call { app, by: me, at, .. }: Call) -> Result<Done, Problem> {
-    let all = open(&app, &me).await?;
+    let all = load(&app, &me).await?;
     // Concurrent requests can create duplicates, none of which may outlive the withdrawal.
     let ended = between_same_parties(&app, find(&all, &at)?, &all).await?;
     end(&app, &ended).await.map(|()| Done {})

@@ -68,6 +68,19 @@ pub(crate) fn involving(
     Ok(all)
 }
 
+/// Returns the name of the customer who has waited longest for consent from the owner of `accounts`.
+pub(crate) fn requester_name(
+    db: &dyn Database,
+    accounts: &[CustomerId],
+    now: u64,
+) -> Result<Option<String>, StoreError> {
+    let owners: Vec<_> = accounts.iter().map(|it| it.0).collect();
+    let mut requests = CONSENTS.about_any(db, &owners)?;
+    requests.retain(|it| it.granted_at.is_none() && now < it.expires_at);
+    let Some(oldest) = requests.iter().min_by_key(|it| it.created_at) else { return Ok(None) };
+    Ok(db.account(&CustomerId(oldest.viewer))?.map(|row| row.name))
+}
+
 /// Applies an idempotent change, retrying on conflict. Returns `None` if the consent has ended.
 pub(crate) fn update(
     db: &dyn Database,

@@ -3,6 +3,7 @@
 use super::{export, flows, items, label, line, pay, run, summary, text, wallet};
 use crate::client::Api;
 use crate::counter::customer;
+use crate::devices::ask_by;
 use crate::gateway::{DAY, Running, advance, init, place};
 use hundi_gateway::storage::journal::JournalLocation;
 use hundi_node::home::Home;
@@ -97,6 +98,70 @@ async fn consent_expires_and_wards_need_none() {
         assert_eq!(asha.read("/v1/consents")["consents"], json!([]));
         bank.ok(&format!("/v1/holders/{ward}/unguard"), &json!({}));
         assert_eq!(members(&asha), 1);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_request_by_alias_shows_in_the_owners_wallet_until_answered() {
+    run(|bank, public| {
+        let (asha, _, her_phone) = wallet(bank, public, "Asha", 11);
+        let (ravi, _, his_phone) = wallet(bank, public, "Ravi", 12);
+        let requesters = || {
+            json!([&her_phone, &his_phone].map(|it| {
+                ask_by(public, it, "/v1/account/family", None).1["consent_requester"].clone()
+            }))
+        };
+        let alias = crate::aliases::create(&ravi, &json!({}));
+        let found = crate::aliases::preview(&asha, text(&alias["handle"]));
+        for answer in ["withdraw", "grant"] {
+            let request =
+                asha.ok("/v1/consents", &terms("viewer", text(&found["account"]), "lines"));
+            assert_eq!(requesters(), json!([null, "Asha"]));
+            ravi.ok(&format!("/v1/consents/{}/{answer}", text(&request["id"])), &json!({}));
+            assert_eq!(requesters(), json!([null, null]));
+        }
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_clock_far_ahead_only_suspends_consents() {
+    let dir = tempfile::tempdir().unwrap();
+    let (gateway, public) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
+    let clock = gateway.clock.clone();
+    let test = gateway.with(move |bank| {
+        let [(_, hers), (ravi, _), (mira, _)] =
+            [0, 1, 2].map(|it| customer(bank, &public, "Rao", &format!("98765 4321{it}"), 0));
+        let [kept, withdrawn] =
+            [ravi, mira].map(|it| it.ok("/v1/consents", &terms("owner", &hers, "lines")));
+        let log_in_ahead = |days: u64| {
+            clock.offset().unwrap().set_skew((days * DAY).cast_signed());
+            let login = json!({ "phone": "98765 43210", "password": crate::counter::PASSWORD });
+            public.with_token(text(&public.ok("/v1/logins", &login)["token"]))
+        };
+        let asha = log_in_ahead(365);
+        assert_eq!(asha.read("/v1/consents")["consents"], json!([]));
+        assert_eq!(withdraw(&asha, &withdrawn), 200);
+        let open = log_in_ahead(0).read("/v1/consents");
+        assert_eq!((items(&open["consents"]).len(), &open["consents"][0]["id"]), (1, &kept["id"]));
+    });
+    test.await;
+    gateway.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn erasure_deletes_consents_in_both_directions() {
+    run(|bank, public| {
+        let [(asha, hers), (ravi, his)] =
+            [0, 1].map(|it| customer(bank, public, "Rao", &format!("98765 4321{it}"), 0));
+        asha.ok("/v1/consents", &terms("owner", &his, "lines"));
+        ravi.ok("/v1/consents", &terms("owner", &hers, "lines"));
+        assert_eq!(items(&asha.read("/v1/consents")["consents"]).len(), 2);
+        for step in ["close", "erase"] {
+            bank.ok(&format!("/v1/accounts/{his}/{step}"), &json!({}));
+        }
+        assert_eq!(asha.read("/v1/consents")["consents"], json!([]));
     })
     .await;
 }

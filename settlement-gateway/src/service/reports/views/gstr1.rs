@@ -16,7 +16,7 @@ use utoipa::ToSchema;
 /// GST rates, in hundredths of a percent.
 const RATES_BP: [u16; 13] = [0, 10, 25, 100, 150, 300, 500, 600, 750, 1_200, 1_800, 2_800, 4_000];
 const WHOLE_BP: i128 = 10_000;
-/// A larger inter-state sale must be reported by invoice, in table 5 (B2CL).
+/// A larger inter-state sale must be reported by invoice, in table 5 (B2CL). In force since August 2024.
 const INTER_STATE_PAISE_MAX: i64 = 10_000_000;
 
 /// The return's totals in paise, and its file.
