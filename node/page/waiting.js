@@ -64,7 +64,7 @@ const LIMIT_WARNING_S = 24 * 3600;
 /** Warns that the offline limit is about to expire. */
 function ofLimit({ expiry, left_minor: left }, own) {
   if (!own || !expiry || left === 0 || expiry - bankNow(own) > LIMIT_WARNING_S) return [];
-  return [html`<${Card} key="limit" mark="!" text=${say("limit-expires", { day: weekday(expiry), time: clock(expiry) })} />`];
+  return [html`<${Card} key="limit" mark="!" text=${say(own.online ? "limit-expires-online" : "limit-expires", { day: weekday(expiry), time: clock(expiry) })} />`];
 }
 
 /** Every card, for a first screen that has room for only one. */

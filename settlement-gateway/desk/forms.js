@@ -16,7 +16,7 @@ export const FORMS = {
   "accounts-dispute": ["note", "payment"], "accounts-flag": ["note", "payment"], "accounts-place": ["place"], "risk-rule": ["action", "threshold", "above"], "risk-use": [],
   "accounts-category": ["mcc"], "accounts-guardian": ["guardian"],
   "reviews-clear": [], "reviews-confirm": [], "reviews-release": [], "reviews-refuse": [],
-  vouchers: ["count", "each_minor", "last_day"], "vouchers-stop": [], "vouchers-void": [], "holds-void": [],
+  vouchers: ["count", "each_minor", "last_day"], "vouchers-cancel": [], "vouchers-stop": [], "holds-void": [],
   "keys-end": [], "webhooks-replay": [], "webhooks-remove": [],
   grants: ["limit_minor", "cap_minor", "guarantee_minor", "expires_s", "claim_s", "credit", "bearer"], limits: ["limit_minor", "show_name"], "devices-label": ["label"], freezes: ["reason"],
   invitations: ["name", "currency", ...INVITED], "invitations-withdraw": [], "invitations-confirm": ["digits"],

@@ -98,7 +98,7 @@ export function Sheet({ place }) {
       [say("sheet-bound"), sheet.bound_to && html`<a href=${to(["devices", sheet.bound_to])}>${say("device")}</a>`],
     ]} />${!sheet.printed && html`<${PrintSheet} ...${sheet} />`}
     ${sheet.state === "stopped" && isFunded(sheet) && html`<p class="soft">${say("sheet-still-pays")}</p>`}
-    ${isFunded(sheet) && html`<p class="buttons">${sheet.state === "open" && html`<${Offer} kind="vouchers-stop" sheet=${sheet.sheet} />`}
-      <${Offer} kind="vouchers-void" sheet=${sheet.sheet} /></p>`}
+    ${isFunded(sheet) && html`<p class="buttons">${sheet.state === "open" && html`<${Offer} kind="vouchers-cancel" sheet=${sheet.sheet} />`}
+      <${Offer} kind="vouchers-stop" sheet=${sheet.sheet} /></p>`}
     <${Table} label=${say("screen-vouchers")} rows=${sheet.vouchers.map((it) => ({ ...it, id: it.number }))} columns=${columns} />`)}`;
 }

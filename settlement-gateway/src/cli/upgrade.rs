@@ -37,7 +37,7 @@ pub(super) fn advice(upgrade: &Upgrade) -> Option<&'static str> {
     upgrade.is_pending.then_some(if upgrade.format == 1 {
         "pending: changes to vouchers, tokens, shared bills and held payments get 503. Replace all gateways, then run `hundi-gateway upgrade`"
     } else if upgrade.format < upgrade.supported {
-        "pending: this release's new features get 503. Replace all gateways, then run `hundi-gateway upgrade`"
+        "pending: delegations, aliases, consents and voucher cancellations get 503. Replace all gateways, then run `hundi-gateway upgrade`"
     } else {
         "not finished: run `hundi-gateway upgrade`"
     })

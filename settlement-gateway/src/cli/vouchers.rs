@@ -70,17 +70,17 @@ pub(crate) enum VoucherCommand {
     ///
     /// Shops that accept its vouchers offline are still paid. The rest is refunded a week after
     /// the last day.
-    Stop {
+    Cancel {
         /// Eight-digit number of the voucher batch (sheet).
         #[arg(value_parser = parse_whole_sheet)]
         sheet: u32,
         #[command(flatten)]
         why: AuditReason,
     },
-    /// Void a stolen or unused sheet and refund it at once.
+    /// Stop a stolen or unused sheet and refund it at once.
     ///
     /// Shops that accepted its vouchers offline are not paid.
-    Void {
+    Stop {
         /// Eight-digit sheet number.
         #[arg(value_parser = parse_whole_sheet)]
         sheet: u32,
@@ -155,11 +155,11 @@ pub(super) fn execute(client: &Client, command: VoucherCommand) -> Result<Report
             Ok(Report::answered(if shown.is_empty() { "no sheets\n" } else { &shown }, &answer))
         }
         VoucherCommand::Show { sheet } => one(client.get(&format!("/v1/vouchers/{sheet}"))?),
+        VoucherCommand::Cancel { sheet, why } => {
+            one(why.attach_to(client).post(&format!("/v1/vouchers/{sheet}/cancel"), &json!({}))?)
+        }
         VoucherCommand::Stop { sheet, why } => {
             one(why.attach_to(client).post(&format!("/v1/vouchers/{sheet}/stop"), &json!({}))?)
-        }
-        VoucherCommand::Void { sheet, why } => {
-            one(why.attach_to(client).post(&format!("/v1/vouchers/{sheet}/void"), &json!({}))?)
         }
         VoucherCommand::Take { account, code } => {
             let redemption: RedeemedVoucher = client.post(
@@ -209,7 +209,7 @@ fn print(
         };
         write().map_err(|it| Failure {
             error: anyhow!(
-                "sheet {number} was not printed: {:#}. See `voucher print` and `voucher void`",
+                "sheet {number} was not printed: {:#}. See `voucher print` and `voucher stop`",
                 it.error
             ),
             ..it
@@ -230,7 +230,7 @@ fn render(sheet: &Sheet, zone: &Zone) -> Result<String, Failure> {
         }
         State::Ended => format!("expired {until}; {back} refunded"),
         State::Stopped if sheet.returned_minor == 0 => format!(
-            "stopped; shops that accept its vouchers offline are still paid\n  the rest is refunded a week after {until}\n  if it was stolen, use `voucher void`"
+            "cancelled; shops that accept its vouchers offline are still paid\n  the rest is refunded a week after {until}\n  if it was stolen, use `voucher stop`"
         ),
         State::Stopped => format!("stopped; {back} refunded"),
     };

@@ -46,14 +46,14 @@ pub(super) fn commands() -> Vec<Command> {
         change(Reviewer, "/v1/vouchers", "Issue a sheet of vouchers", issue),
         act(
             Support,
-            "/v1/vouchers/{id}/stop",
+            "/v1/vouchers/{id}/cancel",
             "Cancel a sheet, still paying shops that accept its vouchers offline",
             cancel::cancel_by_staff,
         ),
         act(
-            Reviewer,
-            "/v1/vouchers/{id}/void",
-            "Void a sheet and return unredeemed funds at once",
+            Support,
+            "/v1/vouchers/{id}/stop",
+            "Stop a sheet and return unredeemed funds at once",
             cancel::void_by_staff,
         ),
         // Printing and redeeming carry secret voucher codes, so they skip the change-request

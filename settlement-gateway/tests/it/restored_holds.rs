@@ -36,7 +36,7 @@ fn a_voucher_is_printed_only_once_a_restore_would_keep_it() {
     until(&bank, "/v1/status", |it| it["operations_unwritten"].is_null());
     let lost = bank.ok("/v1/vouchers", &json!({ "account": asha, "count": 1, "each_minor": 100 }));
     let lost = format!("/v1/vouchers/{}", lost["sheet"]);
-    bank.ok(&format!("{lost}/stop"), &json!({}));
+    bank.ok(&format!("{lost}/cancel"), &json!({}));
     let print = format!("/v1/vouchers/{}/print", bank.ok("/v1/vouchers", &issue)["sheet"]);
     let printed = bank.ok(&print, &json!({}));
     process.signal(rustix::process::Signal::KILL);

@@ -127,7 +127,7 @@ async fn totals_reconcile_with_offline_payments_vouchers_refunds_and_recalls() {
         let [spent, kept, _unused] = [2_000, 2_100, 2_200]
             .map(|it| send(&asha, "/v1/vouchers", json!({ "amount_minor": it })));
         shop.ok("/v1/vouchers/take", &json!({ "code": spent["vouchers"][0]["code"] }));
-        bank.ok(&format!("/v1/vouchers/{}/void", kept["sheet"]), &json!({}));
+        bank.ok(&format!("/v1/vouchers/{}/stop", kept["sheet"]), &json!({}));
         assert_eq!(flows(&summary(&asha, "combined")), [0, 6_700, 0, 100_000, -2_200, 0]);
         bank.ok(&format!("/v1/accounts/{till}/category"), &json!({ "mcc": "5411" }));
         let category = &summary(&asha, "combined")["categories"][0];

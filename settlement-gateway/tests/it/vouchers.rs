@@ -81,7 +81,7 @@ async fn of_two_who_hand_in_at_once_one_is_paid_and_both_are_told() {
         assert_eq!([0, 1].map(|_| hand_in(bank, &people, meena, &carried)[0]), ["paid"; 2]);
         assert_eq!(bank.read("/v1/vouchers")["sheets"][0]["redeemed"], 9);
 
-        let stopped = bank.ok(&format!("{path}/void"), &json!({}));
+        let stopped = bank.ok(&format!("{path}/stop"), &json!({}));
         assert_eq!(
             [&stopped["state"], &stopped["returned_minor"]],
             [&json!("stopped"), &json!(10_000)]

@@ -181,19 +181,7 @@ mod tests {
         write("hundi.wasm", "b");
         write("hundi.wasm.gz", "c");
         fs::create_dir(dir.path().join("words")).unwrap();
-        write("words/en.json", "{ }");
-        write("hundi.wasm.br", "e");
-        let next = Page::read(dir.path()).unwrap();
-        let accepts = [(header::ACCEPT_ENCODING, HeaderValue::from_static("gzip, br"))];
-        let best = next.file_response("hundi.wasm", &accepts.into_iter().collect()).unwrap();
-        assert_eq!(best.headers()[header::CONTENT_ENCODING], "br");
-        // An unchanged file is not downloaded again, and joins the next version.
-        let cached =
-            [(header::IF_NONE_MATCH, plain.headers()[header::ETAG].clone())].into_iter().collect();
-        let unchanged = next.file_response("hundi.wasm", &cached).unwrap();
-        assert_eq!(unchanged.status(), StatusCode::NOT_MODIFIED);
-        assert_eq!(unchanged.headers()[VERSION_HEADER], next.version);
-        assert_eq!(next.file_response("words/en.json", &cached).unwrap().status(), StatusCode::OK);
+        write("words/en.json", "{}");
         fs::create_dir(dir.path().join("groups")).unwrap();
         write("groups/app.js", "d");
         let page = Page::read(dir.path()).unwrap();
@@ -209,6 +197,18 @@ mod tests {
         let plain = page.file_response("hundi.wasm", &HeaderMap::new()).unwrap();
         assert!(!plain.headers().contains_key(header::CONTENT_ENCODING));
         write("words/en.json", "{ }");
+        write("hundi.wasm.br", "e");
+        let next = Page::read(dir.path()).unwrap();
+        let accepts = [(header::ACCEPT_ENCODING, HeaderValue::from_static("gzip, br"))];
+        let best = next.file_response("hundi.wasm", &accepts.into_iter().collect()).unwrap();
+        assert_eq!(best.headers()[header::CONTENT_ENCODING], "br");
+        // An unchanged file is not downloaded again, and joins the next version.
+        let cached =
+            [(header::IF_NONE_MATCH, plain.headers()[header::ETAG].clone())].into_iter().collect();
+        let unchanged = next.file_response("hundi.wasm", &cached).unwrap();
+        assert_eq!(unchanged.status(), StatusCode::NOT_MODIFIED);
+        assert_eq!(unchanged.headers()[VERSION_HEADER], next.version);
+        assert_eq!(next.file_response("words/en.json", &cached).unwrap().status(), StatusCode::OK);
         assert_ne!(Page::read(dir.path()).unwrap().service_worker, page.service_worker);
     }
 }

@@ -52,7 +52,7 @@ async fn close(Call { app, at: account, .. }: Call) -> Result<Account, Problem> 
         ),
         (
             in_sheets,
-            "is reserved for this account's vouchers or tokens: void their sheets, or wait until a week after they expire",
+            "is reserved for this account's vouchers or tokens: stop their sheets, or wait until a week after they expire",
         ),
         (in_holds, "is held for this account's payments or bills and may return: wait for them"),
         (view.balance_minor, "is still in the account: pay it out first"),

@@ -2,7 +2,7 @@
 //!
 //! An offline shop cannot learn of a cancellation, so a *cancelled* sheet keeps its funds in escrow
 //! until its deadline, and still pays claims for vouchers accepted offline. *Voiding* refunds at
-//! once at such shops' expense: it needs a reviewer, and their claims are recorded.
+//! once at such shops' expense: only staff can do that (`stop`), and their claims are recorded.
 
 use super::{find_sheet, sheet_response};
 use crate::dto::vouchers::{RedemptionAttempt, Sheet as SheetResponse};

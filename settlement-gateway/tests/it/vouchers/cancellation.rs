@@ -22,7 +22,11 @@ async fn the_shop_is_paid_whatever_the_maker_tries() {
             let into = |account| json!({ "code": voucher["short_code"], "account": account });
             let (got, expected) = match route {
                 "cancel" => (wallet.ok(&stop, &json!({}))["state"].take(), "stopped"),
-                "staff" => (bank.ok(&stop, &json!({}))["state"].take(), "stopped"),
+                "staff" => (
+                    bank.ok(&format!("/v1/vouchers/{}/cancel", made["sheet"]), &json!({}))["state"]
+                        .take(),
+                    "stopped",
+                ),
                 "redeem" => {
                     (wallet.post("/v1/vouchers/take", &into(&hers)).1["code"].take(), "voucher-own")
                 }
@@ -49,7 +53,7 @@ async fn a_cancelled_sheet_pays_only_offline_claims_and_then_returns() {
             [("Asha", 10), ("Ravi", 11)].map(|(name, seed)| open(bank, name, seed, 30_001, 1));
         let (path, vouchers) = sheet(bank, &hers, 3);
         for _ in 0..2 {
-            assert_eq!(bank.ok(&format!("{path}/stop"), &json!({}))["returned_minor"], 0);
+            assert_eq!(bank.ok(&format!("{path}/cancel"), &json!({}))["returned_minor"], 0);
         }
         let direct = json!({ "code": vouchers[0]["code"], "account": its });
         assert_eq!(bank.post("/v1/vouchers/take", &direct).1["code"], "voucher-stopped");
@@ -79,7 +83,7 @@ async fn staff_see_the_unpaid_shop_and_the_maker_who_has_its_money() {
             let submit =
                 |phone| hand_in(bank, &people, phone, &[claim(bank, &vouchers[0], phone)])[0];
             if outcome == "stopped" {
-                bank.ok(&format!("/v1/vouchers/{}/void", bank.read(&path)["sheet"]), &json!({}));
+                bank.ok(&format!("/v1/vouchers/{}/stop", bank.read(&path)["sheet"]), &json!({}));
             } else {
                 assert_eq!(submit(&maker), "paid", "a shop accepts its own gift voucher");
             }

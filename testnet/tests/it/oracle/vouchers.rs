@@ -255,7 +255,7 @@ fn stop(model: &Model, draw: &mut Draw) -> Option<Action> {
     let at = draw.pick(&model.sheets, |it| it.is_open(model))?;
     let sheet = &model.sheets[at];
     let is_void = !sheet.is_own;
-    let path = format!("/v1/vouchers/{}/{}", sheet.number, if is_void { "void" } else { "stop" });
+    let path = format!("/v1/vouchers/{}/stop", sheet.number);
     let request = if sheet.is_own {
         Request::by(sheet.from, path, json!({}))
     } else {
