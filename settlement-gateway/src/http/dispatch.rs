@@ -18,8 +18,7 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use hundi_node::api::described::{File, Routes, Schemas};
 use std::sync::Arc;
-use utoipa::openapi::path::OperationBuilder;
-use utoipa::openapi::{Deprecated, RefOr};
+use utoipa::openapi::Deprecated;
 
 /// Builds the routes of the admin API's endpoints. Authentication middleware must run first and add
 /// the caller (`Principal`) to the request extensions.
@@ -108,11 +107,6 @@ where
         let describe = |operation, schemas: &mut Schemas| {
             let operation = (command.describe)(operation, schemas)
                 .deprecated((path != command.path).then_some(Deprecated::True));
-            let operation = if command.is_pending.is_some() {
-                document_held_response(operation)
-            } else {
-                operation
-            };
             if command.idempotency.is_some() { idempotency::describe(operation) } else { operation }
         };
         let app = Arc::clone(app);
@@ -154,16 +148,6 @@ async fn authorise_call<By: Caller>(
     let Path(ids) = ids.map_err(IntoResponse::into_response)?;
     let at = ids.into_iter().next().map(|(_, id)| id).unwrap_or_default();
     Ok(Call { app, by, at, number: None })
-}
-
-/// Documents a 202 response (held for review) with the same body as the operation's 200 response.
-fn document_held_response(operation: OperationBuilder) -> OperationBuilder {
-    let operation = operation.build();
-    let Some(RefOr::T(mut done)) = operation.responses.responses.get("200").cloned() else {
-        return operation.into();
-    };
-    "Held for review, or awaiting approval.".clone_into(&mut done.description);
-    OperationBuilder::from(operation).response("202", done)
 }
 
 fn respond<By: Caller>(command: &Command<By>, answer: Result<Vec<u8>, Problem>) -> Response {

@@ -11,14 +11,38 @@ use axum::response::{IntoResponse, Response};
 use hundi_node::api::guard;
 use hundi_node::api::object::Object;
 use serde::de::DeserializeOwned;
+use std::borrow::Cow;
 use std::time::Duration;
+use utoipa::openapi::schema::{ObjectBuilder, Type};
+use utoipa::openapi::{RefOr, Schema};
+use utoipa::{PartialSchema, ToSchema};
 
 #[derive(serde::Serialize)]
-struct ProblemBody {
+pub(super) struct ProblemBody {
     #[serde(flatten)]
     problem: crate::dto::Problem,
     #[serde(skip_serializing_if = "Option::is_none")]
     params: Option<Box<serde_json::Value>>,
+}
+
+// Not derived, which would turn the published object schema into an `allOf`.
+impl PartialSchema for ProblemBody {
+    fn schema() -> RefOr<Schema> {
+        let mut schema = crate::dto::Problem::schema();
+        if let RefOr::T(Schema::Object(object)) = &mut schema {
+            let params = ObjectBuilder::new().schema_type(Type::Object).description(Some(
+                "Values from which a client can build its own message for `code`.",
+            ));
+            object.properties.insert("params".to_owned(), params.into());
+        }
+        schema
+    }
+}
+
+impl ToSchema for ProblemBody {
+    fn name() -> Cow<'static, str> {
+        crate::dto::Problem::name()
+    }
 }
 
 impl IntoResponse for Problem {

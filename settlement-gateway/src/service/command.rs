@@ -309,6 +309,11 @@ impl Command<CurrentCustomer> {
         Self { is_payment: true, ..self }
     }
 
+    /// Replaces the OpenAPI description that was derived from the handler's types.
+    pub(super) fn described_by(self, describe: DescribeFn) -> Self {
+        Self { describe, ..self }
+    }
+
     /// Responds with 202 Accepted when the predicate matches the response body.
     pub(super) fn pending_if(self, waits: fn(&[u8]) -> bool) -> Self {
         Self { is_pending: Some(waits), ..self }

@@ -284,6 +284,51 @@ async fn a_violation_is_paid_and_logged_and_stops_renewal_until_the_policy_is_sa
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn every_rule_broken_offline_is_detected_and_costs_at_most_one_limit() {
+    for kind in ["delegations", "minors"] {
+        for code in ["payee-denied", "payee-not-allowed", "area", "hours"] {
+            run(move |mut family| {
+                let (field, rule) = match code {
+                    "payee-denied" => ("deny_payees", json!([family.accounts[2]])),
+                    "payee-not-allowed" => ("allow_categories", json!(["transit"])),
+                    "area" => ("area", json!({ "latitude": 13, "longitude": 77, "radius_km": 5 })),
+                    // It is about midday at the bank.
+                    _ => ("hours", json!([{ "from": "02:00", "to": "03:00" }])),
+                };
+                let mut policy = caps(2_000, 5_000, 1_000);
+                policy[field] = rule;
+                family.link(kind, &policy);
+                let mut key =
+                    if kind == "minors" { device(&family.bank, RAVI) } else { family.enrol() };
+                family.set_limit(&key);
+                let asha = family.login(ASHA);
+                until(&asha, &family.path, |it| it["offline"]["reserved_minor"] == 1_000);
+                family.pay_offline(&mut key, 1_000);
+                until(&asha, &family.path, |it| {
+                    it["offline"]["stopped_for"] == format!("policy-{code}")
+                });
+                family.set_limit(&key);
+                assert_eq!(family.spend(&mut key, u64::MAX, &mut Vec::new()), 0, "{kind}: {code}");
+            })
+            .await;
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn freezing_a_delegate_key_suspends_its_delegation_and_keeps_the_owner_logged_in() {
+    run(|mut family| {
+        family.link("delegations", &caps(2_000, 5_000, 2_000));
+        let (key, asha) = (family.enrol(), family.login(ASHA));
+        family
+            .bank
+            .ok("/v1/freezes", &json!({ "author": key.author.to_string(), "reason": "lost" }));
+        assert_eq!(asha.read(&family.path)["suspended_for"], "lost_device");
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn earlier_grants_do_not_block_online_payments_and_are_judged_by_earlier_rules() {
     run(|mut family| {
         let mut phone = device(&family.bank, RAVI);

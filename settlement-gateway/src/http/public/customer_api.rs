@@ -5,7 +5,7 @@
 pub(crate) mod logins;
 
 use super::{PublicListener, PublicState};
-use crate::dto;
+use crate::http::extract::ProblemBody;
 use crate::http::passkeys::{self, ListenerState};
 use crate::http::{dispatch, pages};
 use crate::service::auth::passkeys::Passkeys;
@@ -75,7 +75,7 @@ pub(super) fn router(public: &Arc<PublicListener>) -> Router<Arc<PublicListener>
         crate::http::middleware::reject_if_store_stalled,
     );
     let all = open.merge(guarded).behind(|all| all.route_layer(stall_guard));
-    all.finish::<dto::Problem>("hundi customer API", API_DESCRIPTION)
+    all.finish::<ProblemBody>("hundi customer API", API_DESCRIPTION)
         .merge(pages::routes("/counter", &pages::CUSTOMER_PORTAL))
 }
 

@@ -11,6 +11,7 @@ use crate::storage::db::revocations::{self, Credential};
 use crate::storage::db::staff::{self, Member};
 use crate::storage::db::{Database, holders, integrations, logins};
 use blake3::Hash;
+use hundi_journal::account::CustomerId;
 use hundi_ledger::id::PublicKey;
 
 pub(crate) fn commands() -> Vec<Command> {
@@ -72,6 +73,21 @@ pub(crate) async fn revoke_sessions(
 /// Revokes a user's outstanding password reset links.
 pub(crate) async fn revoke_links(app: &Service, who: String) -> Result<(), Problem> {
     recovery_records::revoke(app, move |db, _| revocations::links(db, &who)).await
+}
+
+/// Lists the accounts of the customer whose password a reset link replaces. Empty if the link is
+/// invalid or sets a first password.
+pub(crate) async fn accounts_being_reset(
+    app: &Service,
+    secret: &str,
+) -> Result<Vec<CustomerId>, Problem> {
+    let link = blake3::hash(secret.trim().as_bytes());
+    app.with_db_at(move |db, now| {
+        let Some(who) = logins::reset_link_user(db, link, now)? else { return Ok(Vec::new()) };
+        let holder = logins::password_of(db, &who)?.and(integrations::parse_holder_id(&who));
+        holder.map_or(Ok(Vec::new()), |id| holders::accounts_of(db, &id))
+    })
+    .await
 }
 
 /// Redeems a reset link: sets the password and revokes the user's previous credentials.

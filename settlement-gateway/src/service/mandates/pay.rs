@@ -10,6 +10,7 @@ use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
 use crate::service::idempotency::IdempotencyScope;
+use crate::service::input::Body;
 use crate::service::payments::{kyc_limits, pay};
 use crate::service::policy::{enforce, refusal, via};
 use crate::service::posting::lookup;
@@ -24,20 +25,38 @@ use crate::storage::db::payment_approvals::{self, Approval};
 use axum::http::StatusCode;
 use hundi_api::counter::{Pay, Payment, Place};
 use hundi_journal::account::CustomerId;
+use hundi_node::api::described::{DescribeResponse, Schemas, describe_operation};
 use hundi_node::money::parse_currency;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::sync::Arc;
 use utoipa::ToSchema;
+use utoipa::openapi::ResponseBuilder;
+use utoipa::openapi::content::ContentBuilder;
+use utoipa::openapi::path::OperationBuilder;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
         change(Authenticated, "/v1/payments", "Make a payment", create)
             .idempotent(IdempotencyScope::Payment)
             .payment_attempt()
+            .described_by(describe_create)
             .pending_if(|json| json.starts_with(br#"{"approval":"#) || pay::is_held(json)),
-        read("/v1/payments/{id}", "Get a payment", show),
+        read("/v1/payments/{id}", "Get a payment", show)
+            .described_by(describe_operation::<(), Body<Payment>>),
     ]
+}
+
+/// Generated clients depend on the 200 response being the plain payment schema.
+fn describe_create(operation: OperationBuilder, schemas: &mut Schemas) -> OperationBuilder {
+    let (kind, schema) = Body::<PaymentOutcome>::content(schemas);
+    let pending = ResponseBuilder::new()
+        .description(
+            "Held for review or, only with `delegation` or `ask_guardian`, awaiting approval.",
+        )
+        .content(kind, ContentBuilder::new().schema(Some(schema)).build());
+    describe_operation::<Body<NewPayment>, Body<Payment>>(operation, schemas)
+        .response("202", pending)
 }
 
 /// A request to pay online.

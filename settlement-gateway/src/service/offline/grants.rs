@@ -15,11 +15,12 @@ use crate::service::auth::staff_login::revoke_owner_sessions;
 use crate::service::command::{Call, Command, change, read};
 use crate::service::error::Problem;
 use crate::service::offline::{integrity, limits, supervised};
-use crate::service::policy::changes::suspend_delegations;
+use crate::service::policy::changes::{suspend_compromised, suspend_delegations};
 use crate::service::risk::auto_limits;
 use crate::service::{Service, amount, parse, parse_author};
+use crate::storage::db::delegate_keys::KEYS;
 use crate::storage::db::guardians;
-use crate::storage::db::{devices, if_migrated};
+use crate::storage::db::{devices, if_migrated, mandates};
 use blake3::Hash;
 use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::bank::Bank;
@@ -208,6 +209,13 @@ pub(crate) async fn freeze_lost(
 /// Revokes the owner's sessions, so that a frozen device cannot pay online either, and records the
 /// freeze time.
 async fn revoke_access(app: &Service, author: PublicKey, but: Option<Hash>) -> Result<(), Problem> {
+    let delegation = app.with_db(move |db| {
+        KEYS.get(db, &author.0)?.map_or(Ok(None), |it| mandates::find(db, &it.mandate))
+    });
+    // A delegate's key is on the owner's account, but gives no access to the owner's login.
+    if let Some(delegation) = delegation.await? {
+        return suspend_compromised(app, &delegation).await;
+    }
     revoke_owner_sessions(app, author, but).await?;
     if let Some(owner) =
         app.bank.ask(move |bank| Some(bank.authors().get(&author)?.customer)).await?

@@ -99,10 +99,15 @@ pub(crate) async fn suspend_delegations(app: &Service, account: CustomerId) -> R
     let all =
         app.with_db(move |db| mandates::of_accounts(db, &mandates::person_accounts(db, &account)?));
     for mandate in all.await? {
-        if mandate.kind == Kind::Delegation && !mandate.has_ended() && mandate.suspension.is_none()
-        {
-            record(app, &mandate, Change::Suspended(Suspension::LostDevice)).await?;
-        }
+        suspend_compromised(app, &mandate).await?;
+    }
+    Ok(())
+}
+
+/// Suspends one delegation until its owner resumes it. Guardianships are left alone.
+pub(crate) async fn suspend_compromised(app: &Service, mandate: &Mandate) -> Result<(), Problem> {
+    if mandate.kind == Kind::Delegation && !mandate.has_ended() && mandate.suspension.is_none() {
+        record(app, mandate, Change::Suspended(Suspension::LostDevice)).await?;
     }
     Ok(())
 }

@@ -16,13 +16,15 @@ use utoipa::ToSchema;
 pub(crate) struct LabelledPayments {
     account: String,
     currency: String,
+    /// A delegated payment also has `via`, with `delegation`, `owner_name` and `delegate_name`.
+    #[schema(value_type = Vec<Payment>)]
     payments: Vec<LabelledPayment>,
     /// The cursor for older results, if there may be any. Pass it as `before`.
     next: Option<u64>,
 }
 
 /// A payment or refund, with the delegate who made it.
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Debug, Serialize)]
 struct LabelledPayment {
     #[serde(flatten)]
     payment: Payment,

@@ -2,7 +2,8 @@
 //! forbids, and the ordinary routes move all that it allows.
 //!
 //! The oracle is written from the API reference and observes only the payees' balances. Set
-//! `HUNDI_SEED` to try another seed.
+//! `HUNDI_SEED` to try another seed. Payments signed offline cannot be refused, so `offline_policy`
+//! tests their weaker guarantee: caps hold, and any other broken rule stops renewal.
 
 use super::{Bank, FUNDS, HOUR, act, at_bank, caps, link, new_key, order, pay};
 use crate::client::Api;

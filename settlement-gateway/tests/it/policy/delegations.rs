@@ -2,7 +2,7 @@
 
 use super::{FUNDS, act, at_bank, caps, delegate, link, order, pay, types};
 use crate::client::Api;
-use crate::counter::{code, customer};
+use crate::counter::{PASSWORD, code, customer};
 use crate::events::text;
 use crate::gateway::{DAY, Running, advance, balance, init, place};
 use hundi_gateway::storage::journal::JournalLocation;
@@ -124,6 +124,43 @@ async fn reporting_a_phone_lost_stops_the_delegates_and_invitations_made_with_it
                 "policy-suspended"
             );
         }
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_password_reset_suspends_delegations_but_a_first_password_does_not() {
+    at_bank(|bank| {
+        let [asha, ravi] = bank.wallets(["Asha", "Ravi"]);
+        let path = format!("/v1/delegations/{}", delegate(&asha, &ravi, &caps(500, 900)));
+        let state_after = |issued: &Value| {
+            let secret = text(&issued["url"]).split_once("#set=").unwrap().1;
+            bank.public.ok("/v1/passwords", &json!({ "secret": secret, "password": PASSWORD }));
+            ravi.api.read(&path)["state"].clone()
+        };
+        let holder = json!({ "account": asha.account, "phone": "98765 40011", "tier": 1 });
+        let first = bank.staff.ok("/v1/holders", &holder);
+        assert_eq!(state_after(&first), "active");
+        let reset =
+            bank.staff.ok(&format!("/v1/holders/{}/link", text(&first["holder"])), &json!({}));
+        assert_eq!(state_after(&reset), "suspended");
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn openapi_keeps_the_payment_schema_and_describes_error_params() {
+    at_bank(|bank| {
+        let document = bank.public.read("/v1/openapi.json");
+        for (path, method) in [("/v1/payments", "post"), ("/v1/payments/{id}", "get")] {
+            let content = &document["paths"][path][method]["responses"]["200"]["content"];
+            assert_eq!(
+                content["application/json"]["schema"]["$ref"],
+                "#/components/schemas/OnlinePayment"
+            );
+        }
+        let fields = &document["components"]["schemas"]["Problem"]["properties"];
+        assert_eq!([&fields["detail"]["type"], &fields["params"]["type"]], ["string", "object"]);
     })
     .await;
 }

@@ -7,10 +7,11 @@ use crate::http::public::account::authenticate_device;
 use crate::http::public::{PublicListener, PublicState};
 use crate::service::auth::customer_login::{self, authenticate_password, lockout_key};
 use crate::service::auth::passwords;
-use crate::service::auth::staff_login::{reset_password, revoke_sessions};
+use crate::service::auth::staff_login::{accounts_being_reset, reset_password, revoke_sessions};
 use crate::service::current_customer::{OWNER_PREFIX, QR_LOGIN_PREFIX, qr_session_hash};
 use crate::service::error::Problem;
 use crate::service::input::Body;
+use crate::service::policy::changes::suspend_delegations;
 use crate::service::{secret, validate};
 use crate::storage::db::holders::{self, Holder, Phone, State as HolderState};
 use crate::storage::db::{customer_details, logins};
@@ -170,7 +171,16 @@ pub(super) async fn set_password(
     Body(body): Body<NewPassword>,
 ) -> Result<Json<Login>, Problem> {
     let NewPassword { secret, password } = body;
+    // Suspend first, so that an interrupted reset cannot skip it, and again once the old sessions
+    // can no longer resume anything.
+    let accounts = accounts_being_reset(&public.app, &secret).await?;
+    for account in &accounts {
+        suspend_delegations(&public.app, *account).await?;
+    }
     let holder = reset_password(&public.app, &secret, password, "holder:").await?;
+    for account in &accounts {
+        suspend_delegations(&public.app, *account).await?;
+    }
     let login = start_session(&public, format!("holder:{holder}"), OWNER_PREFIX).await?;
     let first: CustomerId = holder.parse().map_err(Problem::internal)?;
     let stored = public.app.with_db(move |db| customer_details::for_account(db, &first)).await?;
