@@ -2,6 +2,7 @@
 
 import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { ask } from "/page/device.js";
+import { family, offlineFeature } from "/page/family.js";
 import { Screen, nameOf, typed, useTrying } from "/page/groups/parts.js";
 import { memoPrefix, newMemo, recordPayments } from "/page/groups/reconcile.js";
 import { paymentWords } from "/page/groups/settle.js";
@@ -124,7 +125,10 @@ export function Repay(props) {
     go("Detail", { payment, isFresh: true, isSigned: true, searchSeconds: signed.search_s });
   });
   const most = account ? spendable(account, balance) : balance.can_pay_in_parts_minor;
-  const hint = (owed === 0 && say("g-nothing-due")) || found?.obstacle || invalid
+  // Offline, only this wallet can check a guardian's rules.
+  const forbidden = !account && family().lock_required
+    && (offlineFeature?.minorRefusal({ payee: payee.device, minor, now: bankNow(own) }) ?? say("minor-needs-network"));
+  const hint = (owed === 0 && say("g-nothing-due")) || found?.obstacle || invalid || forbidden
     || (minor > owed && say("g-above-debt", { sum: money(owed, currency) }))
     || (minor > most && say(account ? "above-account" : "needs-network", { sum: money(most, currency) }));
   const button = hint || !found ? html`<${Gap} />`
