@@ -124,7 +124,7 @@ export function Received({ arrived, list, name, go, children }) {
   const { sure, ended, text } = sureness(payment);
   return html`<header key=${idOf(arrived)} class="got ${sure ? "green" : ""}"><div class="bar"><h1>${name}</h1>${children}</div>
     <div class="came" role="status">${sure ? html`<${Seal} kind="live ${payment.state === "settled" ? "solid" : ""}"><${Icon} name="tick" /></${Seal}>` : html`<${Yet}>${say(ended ? "nothing" : "under-review")}</${Yet}>`}
-      <p class="stacked"><${Sum} text=${sumOf(payment)} kind=${ended ? "gone" : ""} /> <b class="name">${who(payment)}</b></p></div>
+      <p class="stacked"><${Sum} text=${sumOf(payment)} kind=${ended ? "gone" : ""} /> <b class=${who(payment).length > 32 ? "small" : "name"}>${who(payment)}</b></p></div>
     <div class="how"><p><${Marks} payment=${payment} /> ${clock(payment.time)} · ${ended ? why(payment) : text}</p>
       <${Small} kind="" icon="say" text=${say("again")} onClick=${() => speakAloud(spoken(sumOf(payment), payment.name))} /></div>
     <div class="head"><button class="text" onClick=${() => go("History")}>${say("history")}</button>

@@ -49,7 +49,7 @@ export function Limit({ own, balance, account, payments, go, look }) {
         ${!stopped && html`<div class="field"><label class="small">${say("other-limit", { currency: sign(currency) })}<input inputmode="decimal" value=${sum} onInput=${(it) => setSum(it.target.value)} /></label>
           <button class="or" onClick=${wish}>${say("ask-bank")}</button></div>`}
         <${Problem} text=${problem || (!asked && last?.reason)} /></div>
-      ${own && html`<div>${leads("Account", say("account"), account && money(account.balance_minor, currency))}${!platform.isLoopback && leads("Lock", say("lock"), say(isLocked() ? "on" : "off"))}
+      ${own && html`<div>${leads("Account", say("account"), account && money(account.balance_minor, currency))}${(!platform.isLoopback || isLocked()) && leads("Lock", say("lock"), say(isLocked() ? "on" : "off"))}
         ${leads("Village", say("box"), own.boxes.length > 0 && say("box-in-reach"))}
         ${!platform.isLoopback && leads("Notify", say("notify"), say(isNotified() ? "on" : "off"))}
         ${platform.Menu && html`<${platform.Menu} leads=${leads} />`}</div>`}
