@@ -346,6 +346,19 @@ class Payments(WalletTest):
         ravi.sees("The money is on your account")
         self.assertEqual(self.world.bank.gains()["Ravi"], 5000)
 
+    def test_aliases_family_and_statements_open_in_the_app(self) -> None:
+        asha = self.app(self.world.customer("Asha"))
+        asha.press("Aliases", "New alias")
+        asha.paste("[name=handle]", "asha.tea")
+        asha.press("Make the alias")
+        self.assertIn("asha.tea", asha.press_for("Copy link", "copy")["text"])
+        asha.press("Done", "Back", "Family")
+        asha.sees("Let family pay")
+        asha.press("Back", "Statements", "Download")
+        asha.sees("Excel")
+        # Only delegates and minors have a screen that loads this feature.
+        asha.run("return import('/page/lazy.js').then((it) => it.loadFeature('offline-key')).then(() => null)")
+
     def test_the_app_and_a_joined_laptop_share_a_bill(self) -> None:
         directory = self.world.dir / "laptop"
         self.world.bank.command("confirm", run_json("hundi", directory, "join", self.world.bank.invite("Meera"))["digits"])

@@ -5,9 +5,10 @@ import { onScanned } from "/page/bridge.js";
 import { isVoucher } from "/page/claims.js";
 import { isPayment } from "/page/codes.js";
 import { hold } from "/page/display.js";
+import { isReceipt } from "/page/receipts.js";
 
 /** Screens that a tap may replace: nothing is being confirmed or edited on them. */
-const IDLE = ["Home", "History", "Evening", "Limit", "Nearby", "People", "Taken", "Vouchers"];
+const IDLE = ["Home", "History", "Aliases", "Evening", "Family", "Limit", "Nearby", "People", "Taken", "Vouchers"];
 /** Screens that may show a code to the other phone, whose tag is then close. They accept only payments, receipts and vouchers. */
 const SHOWING = ["Ask", "Detail", "Poster"];
 /** How long a screen that a tap or a link has opened ignores touches, which were aimed at the previous screen. */
@@ -82,7 +83,7 @@ export function useTaps(screen, go) {
     setIgnored(0);
     router = (texts) => {
       const scanned = texts.join("\n");
-      const isMoney = isPayment(scanned) || isVoucher(scanned);
+      const isMoney = isPayment(scanned) || isReceipt(scanned) || isVoucher(scanned);
       if (IDLE.includes(screen) || (isMoney && SHOWING.includes(screen))) go(isMoney ? "Collect" : "Pay", { scanned: (lastOpened = scanned) });
       else if (scanned !== lastOpened) setIgnored(Date.now());
     };
