@@ -2,11 +2,14 @@
 
 use crate::client::Api;
 use crate::desk::newcomers::join;
-use crate::gateway::{DAY, Running, advance, audited, balance, device, init, until};
+use crate::gateway::{DAY, Running, advance, audited, balance, device, init, place, until};
+use hundi_gateway::storage::journal::JournalLocation;
 use hundi_ledger::id::Serial;
 use hundi_ledger::record::receipt::PayeeVerdict;
+use hundi_node::home::Home;
 use hundi_people::Person;
 use serde_json::{Value, json};
+use std::process::Command;
 
 const FUNDS: u64 = 1_000_000;
 const LIMIT: u64 = 10_000;
@@ -17,6 +20,7 @@ const SHOP: u8 = 13;
 const KEY: u8 = 21;
 
 /// Asha supervises Ravi, who pays a shop.
+#[derive(Clone)]
 pub struct Family {
     bank: Api,
     public: Api,
@@ -343,6 +347,82 @@ async fn earlier_grants_do_not_block_online_payments_and_are_judged_by_earlier_r
         assert_eq!(family.wait_for_spent(900)["offline"]["stopped_for"], Value::Null);
     })
     .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_wrong_clock_neither_adds_to_a_delegate_key_nor_prevents_its_revocation() {
+    let dir = tempfile::tempdir().unwrap();
+    let (gateway, public) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
+    let clock = gateway.clock.clone();
+    let test = gateway.with(move |bank| {
+        let skew = |days: i64| clock.offset().unwrap().set_skew(days * DAY.cast_signed());
+        let mut family = Family::new(bank, &public);
+        family.link("delegations", &caps(2_000, 5_000, 2_000));
+        let (mut key, shop, asha) = (family.enrol(), device(bank, SHOP), family.login(ASHA));
+        until(&asha, &family.path, |it| it["offline"]["reserved_minor"] == 2_000);
+        for (days, day_cap) in [(3, 6_000), (-3, 7_000)] {
+            skew(days);
+            let change = json!({ "policy": caps(2_000, day_cap, 2_000) });
+            let saved = asha.ok(&format!("{}/policy", family.path), &change);
+            assert_eq!(saved["offline"]["reserved_minor"], 2_000, "{days}");
+        }
+        asha.ok(&format!("{}/revoke", family.path), &json!({}));
+        skew(0);
+        assert_eq!(family.grants(&key)["frozen"], "decision");
+        let paid = key.pay(&shop, 700);
+        bank.submit(&[shop.receipt(&paid, PayeeVerdict::Accepted), paid.item]);
+        assert_eq!(balance(bank, &family.accounts[2]), FUNDS + 700);
+        assert_eq!(asha.read(&family.path)["offline"]["reserved_minor"], 1_300);
+        audited(bank);
+    });
+    test.await;
+    gateway.stop().await;
+}
+
+/// Needs PostgreSQL, so it only has an effect in the suite `postgres-api`.
+#[tokio::test(flavor = "multi_thread")]
+async fn two_gateways_enrol_and_fund_one_delegate_key() {
+    let dir = tempfile::tempdir().unwrap();
+    let (home, replica) = (init(&dir.path().join("bank")), dir.path().join("bank.replica"));
+    if place(&home).await == JournalLocation::Directory {
+        return;
+    }
+    assert!(Command::new("cp").arg("-a").args([home.dir(), &replica]).status().unwrap().success());
+    let (first, public) = Running::start_for_people(&home).await;
+    let linked = first.with(move |bank| {
+        let mut family = Family::new(bank, &public);
+        family.link("delegations", &caps(2_000, 5_000, 2_000));
+        family
+    });
+    let one = linked.await;
+    let (second, public) = Running::start_for_people(&Home::open(&replica).unwrap()).await;
+    let other = Family { bank: second.api.clone(), public, ..one.clone() };
+    let test = first.with(move |bank| {
+        let invitation = one.invitation(RAVI);
+        let enrolled = std::thread::scope(|scope| {
+            let rival = scope.spawn(|| other.redeem(&invitation, KEY + 1));
+            [one.redeem(&invitation, KEY), rival.join().unwrap()].map(|it| it["confirmed"] == true)
+        });
+        assert_ne!(enrolled[0], enrolled[1]);
+        let seed = KEY + u8::from(enrolled[1]);
+        for it in [&one, &other] {
+            until(&it.login(ASHA), &it.path, |it| it["offline"]["reserved_minor"] == 2_000);
+            assert_eq!(it.signed(seed, "/v1/logins/device", "login").0, 403);
+        }
+        std::thread::scope(|scope| {
+            for it in [&one, &other] {
+                scope.spawn(move || it.set_policy(&caps(3_000, 9_000, 3_000)));
+            }
+        });
+        other.act(ASHA, "revoke");
+        let grants = format!("/v1/grants/{}", device(bank, seed).author);
+        until(bank, &grants, |it| it["frozen"] == "decision");
+        assert!(balance(bank, &one.accounts[0]) >= FUNDS - LIMIT - 3_000);
+        audited(bank);
+    });
+    test.await;
+    second.stop().await;
+    first.stop().await;
 }
 
 /// Mixes online payments, offline payments, late syncs and forced renewals, partly concurrent.
