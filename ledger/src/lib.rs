@@ -51,6 +51,7 @@ pub mod replica;
 pub mod request;
 pub mod seal;
 pub mod sign;
+pub mod sort;
 pub mod sync;
 pub mod trust;
 pub mod verdict;

@@ -13,6 +13,7 @@ use crate::record::item::{Item, Subject};
 use crate::record::proof::{Claim, Proof};
 use crate::record::{BankRecord, Signed, Verified};
 use crate::sign::Verifier;
+use crate::sort::OrderBy;
 use crate::trust::Trust;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -101,7 +102,7 @@ impl Author {
                 known.take_stored(item);
             }
         }
-        claims.sort_unstable_by_key(|claim| claim.id);
+        claims.order_by(|claim| claim.id);
         for claim in claims {
             let _ = known.place(trust, bank_time, claim);
             let _ = known.trim(trust);
@@ -170,7 +171,7 @@ impl Author {
         let decided = self.checkpoint.as_ref().map_or(0, |held| held.undecided_from());
         let open = self.cached.values().filter(|claim| is_open(decided, claim));
         let mut cached: Vec<Claim> = open.copied().collect();
-        cached.sort_unstable_by_key(|claim| (claim.kind.class(), claim.sequence(), claim.id));
+        cached.order_by(|claim| (claim.kind.class(), claim.sequence(), claim.id));
         cached
     }
 

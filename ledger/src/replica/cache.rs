@@ -10,6 +10,7 @@ use crate::id::Hash;
 use crate::limits::CACHE_ENTRIES_PER_AUTHOR_MAX;
 use crate::record::entry::Class;
 use crate::record::proof::Claim;
+use crate::sort::OrderBy;
 use crate::trust::Trust;
 use alloc::vec::Vec;
 
@@ -71,12 +72,12 @@ pub(super) fn is_open(decided: u32, claim: &Claim) -> bool {
 fn by_use(mut claims: Vec<(bool, Claim)>) -> Vec<(usize, Claim)> {
     let place = |claim: &Claim| (claim.kind.class(), claim.sequence());
     let is_free = |claim: &Claim| claim.start == claim.spent_total;
-    claims.sort_unstable_by_key(|(new, claim)| (place(claim), is_free(claim), *new, claim.id));
+    claims.order_by(|(new, claim)| (place(claim), is_free(claim), *new, claim.id));
     let mut ordered: Vec<(usize, bool, Claim)> = Vec::with_capacity(claims.len());
     for (new, claim) in claims {
         let same = ordered.last().filter(|(_, _, last)| place(last) == place(&claim));
         ordered.push((same.map_or(0, |(before, ..)| before + 1), new, claim));
     }
-    ordered.sort_by_key(|(before, new, claim)| (*before, is_free(claim), claim.sequence(), *new));
+    ordered.order_by(|(before, new, claim)| (*before, is_free(claim), claim.sequence(), *new));
     ordered.into_iter().map(|(before, _, claim)| (before, claim)).collect()
 }

@@ -10,6 +10,7 @@ use super::message::{Bucket, Content, FAN_BITS, FAN_OUT, LIST_MAX};
 use crate::id::AuthorId;
 use crate::replica::Replica;
 use crate::replica::range::Range;
+use crate::sort::OrderBy;
 use alloc::vec::Vec;
 
 /// Elements that a range lists instead of splitting further.
@@ -77,7 +78,7 @@ fn elements(replica: &Replica, keys: &Keys, range: &Range) -> Vec<(u64, u32, Aut
     let of =
         |(author, element): (&AuthorId, _)| (keys.author(author), keys.state(element), *author);
     let mut elements: Vec<_> = replica.authors_in(*range).map(of).collect();
-    elements.sort_unstable_by_key(|(author, ..)| *author);
+    elements.order_by(|(author, ..)| *author);
     elements.dedup_by_key(|(author, ..)| *author);
     elements
 }

@@ -14,6 +14,7 @@ use super::{
 use crate::codec::List;
 use crate::replica::range::Range;
 use crate::replica::{Key, Replica, Shelf};
+use crate::sort::OrderBy;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
@@ -211,7 +212,7 @@ impl Session {
     fn speak_ranges(&mut self, replica: &Replica, outs: &mut Vec<Out>) {
         let ranges = core::mem::take(&mut self.ranges);
         let mut ranges: Vec<Range> = ranges.into_iter().collect();
-        ranges.sort_unstable_by_key(Range::first);
+        ranges.order_by(Range::first);
         let authors = |range: &Range| replica.authors_in(*range).count() as u64;
         self.looks = self.looks.saturating_add(ranges.iter().map(authors).sum());
         let buckets = ranges.into_iter().map(|range| range::bucket(replica, &self.keys, range));

@@ -10,6 +10,7 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::codec;
 use hundi_ledger::id::{Hash, PublicKey, SealingKey, Signature};
 use hundi_ledger::sign::{self, SecretKey};
+use hundi_ledger::sort::OrderBy;
 use thiserror::Error;
 
 /// Bytes of a parcel: twice what a group may grow to by one member's edits.
@@ -216,7 +217,7 @@ pub trait Board {
     fn answer(&mut self, question: &Question, now: u64) -> Result<Answer, Self::Error> {
         let Label { group, sender, .. } = &question.has;
         let mut pinned = self.pinned(group)?;
-        pinned.sort_by_key(|it| it.at);
+        pinned.order_by(|it| it.at);
         let mut held: Vec<Label> = pinned.into_iter().map(|it| it.label).collect();
         let own = held.iter().position(|it| it.sender.id() == sender.id());
         let is_new = |parcel: &&Parcel| own.is_none_or(|at| parcel.label.replaces(&held[at]));

@@ -17,6 +17,7 @@ use hundi_ledger::record::item::Item;
 use hundi_ledger::record::network::Network;
 use hundi_ledger::replica::{Change, Key};
 use hundi_ledger::sign::Verifier;
+use hundi_ledger::sort::OrderBy;
 
 impl Engine {
     /// An engine as it was when the last acknowledged persist was written: `items` and `state` are
@@ -49,7 +50,7 @@ impl Engine {
         let mut replica = new_replica(&config, network, author);
         replica.begin_load();
         // Bank time comes last, so that nothing depends on the order of what it lets lapse.
-        decoded.sort_by_key(rank);
+        decoded.order_by(rank);
         let mut held = BTreeSet::new();
         for item in decoded {
             // What no certificate that is held certifies has no effect and is let go.

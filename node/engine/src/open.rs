@@ -19,6 +19,7 @@ use hundi_ledger::record::item::{Item, Subject};
 use hundi_ledger::record::network::Network;
 use hundi_ledger::replica::range::{Positions, Range};
 use hundi_ledger::replica::{Change, Key, Replica, Shelf};
+use hundi_ledger::sort::OrderBy;
 
 /// An engine that is about to be opened, while its stored state is read.
 pub struct EngineLoader {
@@ -46,7 +47,7 @@ impl EngineLoader {
         };
         let mut items: Vec<(bool, Item)> = banks.iter().filter_map(rank).collect();
         let mut sound = items.len() == banks.len();
-        items.sort_by_key(|(bulletin, _)| *bulletin);
+        items.order_by(|(bulletin, _)| *bulletin);
         for (_, item) in items {
             let nothing: BTreeMap<Key, Vec<u8>> = BTreeMap::new();
             let verified = replica.trust().verify(item).ok();

@@ -34,9 +34,9 @@ const SIZE_OPTIONS: [(&str, u32); 6] = [
     ("max-store-memcpy", 1),
     ("max-store-memmove", 1),
     ("max-store-memset", 1),
-    ("inline-instr-cost", 500),
-    ("inline-call-penalty", 2_500),
-    ("inline-threshold", 500),
+    ("inline-instr-cost", 1_500),
+    ("inline-call-penalty", 7_500),
+    ("inline-threshold", 1_500),
 ];
 
 /// Makes the page in `dir`, or brings it up to date. Cargo compiles in a folder of its own, so that nobody waits for it.

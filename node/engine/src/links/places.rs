@@ -13,6 +13,7 @@ use alloc::vec::Vec;
 use core::cmp::Reverse;
 use hundi_ledger::id::AuthorId;
 use hundi_ledger::replica::Replica;
+use hundi_ledger::sort::OrderBy;
 
 /// What decides whether a link keeps its place.
 #[derive(Clone, Copy, Debug)]
@@ -48,7 +49,7 @@ impl Links {
 /// certified key has one place, however many links it holds, and there are some for links that this
 /// node has chosen; both only up to a number that leaves places for newcomers.
 fn least_of_use(mut places: Vec<EvictionCandidate>) -> Option<LinkId> {
-    places.sort_unstable_by_key(|place| Reverse(place.useful));
+    places.order_by(|place| Reverse(place.useful));
     let [certified_max, chosen_max] =
         [CERTIFIED_OF_EIGHT, CHOSEN_OF_EIGHT].map(|of_eight| places.len() * of_eight / 8);
     let (mut certified, mut chosen) = (BTreeSet::new(), 0);

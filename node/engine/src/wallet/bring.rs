@@ -10,6 +10,7 @@ use alloc::vec::Vec;
 use hundi_ledger::id::{AuthorId, Hash};
 use hundi_ledger::replica::range::Range;
 use hundi_ledger::replica::{Key, Replica, Shelf};
+use hundi_ledger::sort::OrderBy;
 
 impl Wallet {
     /// Looks which decided payments of an author its bank has lost, by its newest checkpoint.
@@ -48,7 +49,7 @@ impl Wallet {
         let me = self.keys.author;
         let open = self.open.iter().chain(&self.lost);
         let mut records: Vec<&Record> = open.filter_map(|id| self.records.get(id)).collect();
-        records.sort_unstable_by_key(|record| (record.first_at, record.sequence(), record.id));
+        records.order_by(|record| (record.first_at, record.sequence(), record.id));
         let mut keys: Vec<Key> =
             records.iter().map(|record| Key::entry(record.author(), record.id)).collect();
         keys.extend(records.iter().filter(|record| record.is_open()).filter_map(|record| {

@@ -15,6 +15,7 @@ use hundi_ledger::record::entry::Kind;
 use hundi_ledger::record::grant::Grant;
 use hundi_ledger::record::proof::Claim;
 use hundi_ledger::replica::{Replica, Shelf};
+use hundi_ledger::sort::OrderBy;
 use hundi_ledger::verdict::payer::{self, SpendError};
 
 /// What the parts of one payment have in common.
@@ -126,7 +127,7 @@ impl Wallet {
     pub(super) fn parts_of(&self, sale: &Sale) -> Vec<&Record> {
         let ids = self.sales.get(sale).into_iter().flatten();
         let mut parts: Vec<&Record> = ids.filter_map(|id| self.records.get(id)).collect();
-        parts.sort_unstable_by_key(|part| part.sequence());
+        parts.order_by(|part| part.sequence());
         parts
     }
 
@@ -150,7 +151,7 @@ impl Wallet {
         let refunds = parts.iter().filter_map(|part| self.refunds.get(&part.id)).flatten();
         let refunds = refunds.filter_map(|id| self.records.get(id));
         let mut refunds: Vec<&Record> = refunds.filter(|it| signed(it) == signed(record)).collect();
-        refunds.sort_unstable_by_key(|refund| refund.sequence());
+        refunds.order_by(|refund| refund.sequence());
         refunds
     }
 }

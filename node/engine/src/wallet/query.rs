@@ -11,6 +11,7 @@ use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::grant::Grant;
 use hundi_ledger::record::receipt::PayeeVerdict;
 use hundi_ledger::replica::{Replica, Shelf};
+use hundi_ledger::sort::OrderBy;
 use hundi_ledger::verdict::payee::DeferReason;
 use hundi_ledger::verdict::payer;
 
@@ -216,9 +217,8 @@ impl Wallet {
     /// Every entry of the wallet, newest first.
     pub(crate) fn history(&self, replica: &Replica, shelf: &dyn Shelf) -> Vec<PaymentView> {
         let mut records: Vec<&Record> = self.records.values().collect();
-        records.sort_unstable_by_key(|record| {
-            core::cmp::Reverse((record.first_at, record.sequence(), record.id))
-        });
+        records
+            .order_by(|record| core::cmp::Reverse((record.first_at, record.sequence(), record.id)));
         records.into_iter().map(|record| view(self, replica, shelf, record)).collect()
     }
 

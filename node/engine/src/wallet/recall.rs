@@ -16,6 +16,7 @@ use hundi_ledger::record::entry::Kind;
 use hundi_ledger::record::grant::Grant;
 use hundi_ledger::record::receipt::PayeeVerdict;
 use hundi_ledger::replica::Replica;
+use hundi_ledger::sort::OrderBy;
 use hundi_ledger::verdict::payer::{self, SpendError};
 
 /// Nobody has asked for it.
@@ -32,7 +33,7 @@ impl Wallet {
     ) -> Result<Vec<Hash>, PayError> {
         let mut on_way: Vec<&Record> =
             self.open_records().filter(|it| it.is_on_way_back()).collect();
-        on_way.sort_unstable_by_key(|record| record.sequence());
+        on_way.order_by(|record| record.sequence());
         let lacks = on_way.iter().fold(amount, |rest, it| rest.sub(it.sum).unwrap_or_default());
         let mut entries: Vec<Hash> = on_way.iter().map(|record| record.id).collect();
         for (grant, part) in self.parts_to_recall(step, replica, lacks)? {
