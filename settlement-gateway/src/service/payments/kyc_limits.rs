@@ -21,6 +21,7 @@ use hundi_ledger::money::Currency;
 use hundi_node::money::{decimals, show};
 use jiff::civil::Date;
 use serde::Serialize;
+use serde_json::json;
 use std::collections::BTreeSet;
 use utoipa::ToSchema;
 
@@ -91,15 +92,18 @@ fn limit_error(code: &'static str, detail: impl ToString) -> Problem {
 /// Enforces the KYC tier limit, the new-customer waiting period and guardian limits. Transfers
 /// between a customer's own accounts are exempt.
 pub(crate) async fn check(app: &Service, me: &Customer, paid: &Transfer) -> Result<(), Problem> {
-    if me.owns(&paid.to()) {
-        return Ok(());
+    if !me.owns(&paid.to()) {
+        check_tier(me, paid)?;
+        check_waiting_period(app, me)?;
+        // Guardian limits come last: passing them adds the payment to the daily total, which a
+        // later rejection has to undo.
+        apply_guardian_limits(app, me, paid).await?;
     }
-
-    check_tier(me, paid)?;
-    check_waiting_period(app, me)?;
-    // Guardian limits come last: passing them adds the payment to the daily total, which a later
-    // rejection would have to undo.
-    apply_guardian_limits(app, me, paid).await
+    let Some((_, delegate)) = &me.restrictions.delegate else { return Ok(()) };
+    let Err(refused) = apply_guardian_limits(app, delegate, paid).await else { return Ok(()) };
+    release_daily_limit(app, me, paid).await?;
+    let is_own_limit = refused.has_code("guardian-day");
+    Err(if is_own_limit { refused.with_params(json!({ "of": "delegate" })) } else { refused })
 }
 
 /// Fails if the customer cannot pay any amount now: the account is paused or too new, or a kill
@@ -236,19 +240,20 @@ fn daily_limit_error(name: &str, limit: u64, currency: Currency) -> Problem {
     limit_error("guardian-day", detail)
 }
 
-/// Removes a payment from the guardian's daily total after the risk rules or the journal rejected
-/// it.
+/// Removes a payment from the guardians' daily totals, the owner's and a delegate's, after it was
+/// rejected.
 pub(crate) async fn release_daily_limit(
     app: &Service,
     me: &Customer,
     paid: &Transfer,
 ) -> Result<(), Problem> {
-    let Some(ward) = me.restrictions.guardian.as_ref().and(me.holder.as_ref()).map(|it| it.id)
-    else {
-        return Ok(());
-    };
     let (reference, amount) = (paid.id.0, paid.amount.minor());
-    let uncounted =
-        move |db: &dyn Database| guardians::release_spending(db, &ward, reference, amount);
-    app.with_db(uncounted).await
+    for payer in [Some(me), me.restrictions.delegate.as_ref().map(|(_, it)| &**it)] {
+        let guarded = payer.filter(|it| it.restrictions.guardian.is_some());
+        if let Some(ward) = guarded.and_then(|it| it.holder.as_ref()).map(|it| it.id) {
+            app.with_db(move |db| guardians::release_spending(db, &ward, reference, amount))
+                .await?;
+        }
+    }
+    Ok(())
 }

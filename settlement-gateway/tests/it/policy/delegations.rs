@@ -253,3 +253,26 @@ async fn races_neither_exceed_the_daily_cap_nor_decide_an_approval_twice() {
         second.stop().await;
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn delegated_payments_count_towards_the_delegates_own_allowance() {
+    at_bank(|bank| {
+        let [owner, shop] = bank.wallets(["Asha", "Shop"]);
+        let (ward, account) = customer(&bank.staff, &bank.public, "Ravi", "+91 98765 43210", 1_000);
+        let (guardian, _) = customer(&bank.staff, &bank.public, "Meera", "+91 98765 43211", 0);
+        let holders = bank.staff.read("/v1/holders?phone=98765%2043210");
+        let holder = text(&holders["holders"][0]["holder"]);
+        bank.staff.ok(&format!("/v1/holders/{holder}/guard"), &json!({ "phone": "98765 43211" }));
+        guardian.ok(&format!("/v1/wards/{holder}/allowance"), &json!({ "day_max": 5 }));
+        let id = link("delegations", &owner.api, (&ward, &account), &caps(1_000, 5_000));
+        assert_eq!(pay(&ward, &order(Some(&id), &shop.account, 300)).0, 200);
+        for delegation in [Some(id.as_str()), None] {
+            assert_eq!(
+                pay(&ward, &order(delegation, &shop.account, 201)).1["code"],
+                "guardian-day"
+            );
+        }
+        assert_eq!(pay(&ward, &order(Some(&id), &shop.account, 200)).0, 200);
+    })
+    .await;
+}
