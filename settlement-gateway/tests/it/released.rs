@@ -1,4 +1,5 @@
-//! Holds that an earlier release has stored: every kind still pays, from the bank's directory and from its backup.
+//! Banks that earlier releases stored. Every kind of hold still pays, from the bank's directory and from its backup,
+//! and the state of journal format 3 stays in force.
 
 use crate::client::Api;
 use crate::command_line::{command, json};
@@ -24,17 +25,13 @@ fn releases() -> Vec<PathBuf> {
 }
 
 fn unpack(release: &Path) -> tempfile::TempDir {
+    extract(&release.join("holds.tar.xz"))
+}
+
+fn extract(archive: &Path) -> tempfile::TempDir {
     let into = tempfile::tempdir().unwrap();
     let mut tar = Command::new("tar");
-    assert!(
-        tar.arg("-xJf")
-            .arg(release.join("holds.tar.xz"))
-            .arg("-C")
-            .arg(into.path())
-            .status()
-            .unwrap()
-            .success()
-    );
+    assert!(tar.arg("-xJf").arg(archive).arg("-C").arg(into.path()).status().unwrap().success());
     into
 }
 
@@ -42,14 +39,19 @@ fn unpack(release: &Path) -> tempfile::TempDir {
 async fn start(release: &Path, dir: &Path) -> (Running, Api, Value) {
     let stored: Value =
         serde_json::from_slice(&fs::read(release.join("holds.json")).unwrap()).unwrap();
+    let (gateway, people) = start_at(stored["time"].as_i64().unwrap(), dir).await;
+    (gateway, people, stored)
+}
+
+async fn start_at(time: i64, dir: &Path) -> (Running, Api) {
     let clock = Clock::movable();
-    clock.offset().unwrap().set_skew(stored["time"].as_i64().unwrap() - clock.now().cast_signed());
+    clock.offset().unwrap().set_skew(time - clock.now().cast_signed());
     keep_in_directory();
     let (gateway, people) =
         Running::start_by(&Home::open(dir).unwrap(), BackOffice::default(), Some("payapp"), clock)
             .await;
     gateway.with(|bank| bank.ok("/v1/resume", &json!({}))).await;
-    (gateway, people, stored)
+    (gateway, people)
 }
 
 /// Completes each of the bank's holds.
@@ -164,5 +166,34 @@ async fn frozen_holds_never_expire_and_two_admins_void_them() {
         audited(bank);
     });
     voided.await;
+    gateway.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "quick: needs xz"]
+async fn a_stored_bank_keeps_its_format_3_state() {
+    const STORED_AT: i64 = 1_798_446_600;
+    let unpacked = extract(&format_1().with_file_name("2026-12-28-format-3").join("family.tar.xz"));
+    let (gateway, people) = start_at(STORED_AT, &unpacked.path().join("bank")).await;
+    let checked = gateway.with(move |bank| {
+        let [asha, minor] = ["98765 43210", "98765 43212"].map(|phone| {
+            let login = json!({ "phone": phone, "password": "correct horse battery staple" });
+            people.with_token(text(&people.ok("/v1/logins", &login)["token"]))
+        });
+        let pay = |to| minor.move_by(to, "/v1/payments", &json!({ "to": to, "amount_minor": 1 }));
+        assert_eq!(pay("@asha.old").1["code"], "alias-ended", "rotated");
+        assert_eq!(pay("@asha.gone").1["code"], "alias-ended", "revoked");
+        assert_eq!(pay("98765 43213").1["code"], "policy-category-denied");
+        assert_eq!(asha.read("/v1/aliases")["aliases"][0]["handle"], "@asha.new");
+        assert_eq!(asha.read("/v1/delegations")["delegations"][0]["left_today_minor"], 2_000);
+        assert_eq!(asha.read("/v1/consents")["consents"][0]["purpose"], "Budget");
+        let payment = &asha.read("/v1/statements/combined/lines")["lines"][1];
+        assert_eq!(payment["label"]["tags"], json!(["groceries"]));
+        let cancelled = &asha.read("/v1/vouchers")["sheets"][0];
+        assert_eq!(cancelled["state"], "stopped");
+        assert_eq!(cancelled["returned_minor"], 0, "it stays funded for offline shops");
+        audited(bank);
+    });
+    checked.await;
     gateway.stop().await;
 }
