@@ -28,6 +28,7 @@ pub(crate) mod reports;
 pub(crate) mod risk;
 pub(crate) mod routes;
 pub(crate) mod safety;
+mod signing;
 pub(crate) mod state;
 pub(crate) mod system;
 pub(crate) mod validate;

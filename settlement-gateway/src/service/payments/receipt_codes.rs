@@ -10,7 +10,7 @@ use crate::service::current_customer::{Call, Command};
 use crate::service::error::Problem;
 use crate::service::posting::{holds, lookup};
 use crate::service::safety::durability::flush;
-use crate::service::vouchers::codes::{epoch, with_keys};
+use crate::service::signing::{epoch, with_keys};
 use crate::storage::db::holds::counterparty_name;
 use hundi_api::codes::ReceiptCode;
 use hundi_journal::account::CustomerId;

@@ -5,17 +5,16 @@ use crate::dto::vouchers::Voucher as VoucherResponse;
 use crate::service::error::Problem;
 use crate::service::posting::holds;
 use crate::service::safety::durability::flush;
-use crate::service::{Service, amount, blocking};
+use crate::service::signing::{epoch, with_keys};
+use crate::service::{Service, amount};
 use crate::storage::db::vouchers::{self, Sheet, id};
 use ed25519_dalek::SigningKey;
 use hundi_journal::input::Keys;
-use hundi_journal::refusal::HandleError;
 use hundi_ledger::id::{AuthorId, PublicKey};
 use hundi_ledger::record::{VERSION, sign};
 use hundi_ledger::seal::Shared;
 use hundi_ledger::voucher::{Answer, Code, Number, Outcome, Voucher, key_of};
 use hundi_node::money::{parse_currency, plain_digit};
-use std::sync::Arc;
 
 /// Crockford's Base32 alphabet, which avoids look-alike characters.
 const ALPHABET: &[u8; 32] = b"0123456789ABCDEFGHJKMNPQRSTVWXYZ";
@@ -47,21 +46,6 @@ impl ShortCode {
     fn text(&self) -> String {
         self.0.chunks(4).map(String::from_utf8_lossy).collect::<Vec<_>>().join("-")
     }
-}
-
-/// Runs `work` with the bank's keys on a blocking thread, because it may wait for an HSM.
-pub(crate) async fn with_keys<T: Send + 'static>(
-    app: &Service,
-    work: impl FnOnce(&Keys) -> Result<T, Problem> + Send + 'static,
-) -> Result<T, Problem> {
-    let keys = Arc::clone(&app.keys);
-    blocking(move || {
-        let done = work(&keys);
-        keys.failure().map_or(done, |_| {
-            Err(Problem::unavailable("the bank's keys are unavailable: try again"))
-        })
-    })
-    .await?
 }
 
 fn root_secret(keys: &Keys, public: &[u8; 32]) -> Result<Shared, Problem> {
@@ -135,16 +119,6 @@ pub(super) async fn verify_short_code(
             == blake3::hash(&typed.0))
     })
     .await
-}
-
-/// Returns the epoch to put in signed vouchers and redemption outcomes: a counter that rises with
-/// each of the bank's status broadcasts. Fails while a fault has halted the ledger, because nothing
-/// may be signed then.
-pub(crate) async fn epoch(app: &Service) -> Result<u32, Problem> {
-    app.bank
-        .ask(|bank| bank.fault().is_none().then(|| bank.epoch()))
-        .await?
-        .ok_or_else(|| HandleError::Stopped.into())
 }
 
 fn seconds(at: u64) -> u32 {
