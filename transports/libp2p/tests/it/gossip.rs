@@ -135,6 +135,8 @@ async fn ten_peers_all_hear_each_other() {
                 tokio::select! {
                     _ = again.tick() => {
                         round += 1;
+                        // A fixed rate would swamp a slow machine until its links time out.
+                        again.reset_after(Duration::from_millis(50 << round.min(7)));
                         let bytes = [&[own], &round.to_le_bytes()[..]].concat();
                         let _ = node.handle.publish(bytes).await;
                     }
