@@ -1,6 +1,7 @@
 //! Merchant category codes (MCC, ISO 18245) and the named groups that spending policies refer to.
 
 use borsh::{BorshDeserialize, BorshSerialize};
+use hundi_node::money::plain_digit;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
@@ -90,10 +91,10 @@ impl FromStr for Category {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let text = text.trim();
+        let text: String = text.trim().chars().map(plain_digit).collect();
         let is_code = text.len() == 4 && text.bytes().all(|it| it.is_ascii_digit());
         let code = text.parse().ok().filter(|_| is_code).map(Self::Code);
-        let group = GROUPS.iter().find(|(_, name, _)| name.eq_ignore_ascii_case(text));
+        let group = GROUPS.iter().find(|(_, name, _)| name.eq_ignore_ascii_case(&text));
         code.or(group.map(|it| Self::Group(it.0))).ok_or_else(|| {
             let names = GROUPS.map(|(_, name, _)| name).join(", ");
             format!("unknown category: use a four-digit merchant category code, or one of {names}")

@@ -208,6 +208,7 @@ impl Window {
 }
 
 impl Area {
+    #[allow(clippy::float_arithmetic, reason = "coordinates, not money")]
     pub(crate) fn centre(self) -> Place {
         let [latitude, longitude] = [self.latitude, self.longitude].map(|it| f64::from(it) / 100.0);
         Place { latitude, longitude }

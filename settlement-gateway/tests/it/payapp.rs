@@ -139,6 +139,7 @@ fn online(to: &App, amount: f64) -> Value {
     json!({ "receiver_id": to.id, "receiver_name": "Anybody", "amount": amount, "nonce": new() })
 }
 
+#[allow(clippy::float_arithmetic, reason = "this API takes floating-point amounts")]
 fn major(minor: u64) -> f64 {
     f64::from(u32::try_from(minor).unwrap()) / 100.0
 }

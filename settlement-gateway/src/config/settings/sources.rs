@@ -56,6 +56,7 @@ fn value_to_string(value: &toml::Value) -> String {
             values.iter().map(value_to_string).collect::<Vec<_>>().join(",")
         }
         toml::Value::Integer(number) => number.to_string(),
+        toml::Value::Float(number) => number.to_string(),
         toml::Value::Boolean(flag) => flag.to_string(),
         other => format!("{other:?}"),
     }

@@ -12,6 +12,7 @@ use crate::service::payments::payees::resolve_payee;
 use crate::storage::db::mandates::Id;
 use hundi_journal::account::CustomerId;
 use hundi_ledger::money::{Amount, Currency};
+use hundi_node::money::plain_digit;
 use hundi_risk::place::Place;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -190,7 +191,8 @@ async fn resolve_all(
 
 fn parse_window(hours: &PolicyHours) -> Option<Window> {
     let minute = |text: &str| {
-        let (hour, minute) = text.split_once(':').filter(|(_, minute)| minute.len() == 2)?;
+        let text: String = text.trim().chars().map(plain_digit).collect();
+        let (hour, minute) = text.split_once([':', '.']).filter(|(_, minute)| minute.len() == 2)?;
         let (hour, minute) = (hour.parse::<u16>().ok()?, minute.parse::<u16>().ok()?);
         (hour < 24 && minute < 60).then(|| hour * 60 + minute)
     };
@@ -207,6 +209,7 @@ fn parse_window(hours: &PolicyHours) -> Option<Window> {
 }
 
 #[allow(clippy::cast_possible_truncation, reason = "coordinates on earth fit in 16 bits")]
+#[allow(clippy::float_arithmetic, reason = "coordinates, not money")]
 fn parse_area(PolicyArea { latitude, longitude, radius_km }: PolicyArea) -> Result<Area, Problem> {
     if radius_km == 0 || !(Place { latitude, longitude }).is_on_earth() {
         return Err(invalid(
