@@ -8,7 +8,7 @@ import { isPayment as isPaymentCode } from "/page/codes.js";
 import { useBank } from "/page/credited.js";
 import { Detail, Refund } from "/page/detail.js";
 import { ask, brought, enter, onNews, phone, table, watch } from "/page/device.js";
-import { offlineFeature, useFamily } from "/page/family.js";
+import { familyFeature, offlineFeature, useFamily } from "/page/family.js";
 import { tendGroups } from "/page/groups.js";
 import { Home } from "/page/home.js";
 import { Again, Digits, Join, Newcomer, Unusable } from "/page/join.js";
@@ -85,7 +85,8 @@ function Wallet() {
   const isAway = useAway(Boolean(known?.own) && !known.own.frozen && (!known.own.online || bank.isSilent));
   const credits = useMemo(() => withVouchers(bank.credits, claims, known?.balance?.currency), [bank.credits, claims, known?.balance?.currency]);
   /** All payments, whichever way they went, the newest first. */
-  const list = useMemo(() => [...(known?.payments ?? []).filter(isPayment), ...credits].sort((one, other) => other.time - one.time), [known?.payments, credits]);
+  const list = useMemo(() => [...(known?.payments ?? []).filter(isPayment), ...credits, ...(familyFeature?.approvedPayments(credits) ?? [])]
+    .sort((one, other) => other.time - one.time), [known?.payments, credits, familyFeature && family]);
   const look = useCallback(async () => {
     try {
       const own = await phone();
@@ -95,6 +96,7 @@ function Wallet() {
         return;
       }
       const [balance, { payments }] = await Promise.all([ask("/v1/balance"), ask("/v1/history")]);
+      balance.returning_minor = offlineFeature?.returning(payments);
       payments.push(...(await offlineFeature?.refreshKeys(own)) ?? []);
       tellApart(payments);
       // What has not changed is not looked through again.

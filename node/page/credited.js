@@ -76,7 +76,7 @@ function merge(before, told, from) {
   const ordered = before.filter((it) => it.key);
   const withOrder = (line) => {
     const own = ordered.find((it) => isSame(it, line));
-    return own ? { ...line, key: own.key, request: own.request, counterparty: own.counterparty } : line;
+    return own ? { ...line, key: own.key, request: own.request, counterparty: own.counterparty, isOlder: own.isOlder } : line;
   };
   const stays = (it) => (it.key ? !told.some((line) => isSame(it, line)) : it.ref && it.time < from);
   return [...told.filter((it) => it.state).map(withOrder), ...before.filter(stays)];

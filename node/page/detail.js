@@ -7,7 +7,7 @@ import { billOf } from "/page/groups.js";
 import { unlock } from "/page/lock.js";
 import { atCounter } from "/page/online.js";
 import { Bar, Dock, Gap, Icon, Marks, Small, Sum, Yet } from "/page/parts.js";
-import { bankNow, called, latest, paidVia, sureness, waitsForPayee, why } from "/page/payment.js";
+import { bankNow, called, latest, memoOf, paidVia, sureness, waitsForPayee, why } from "/page/payment.js";
 import { useShare } from "/page/picture.js";
 import { platform } from "/page/platform.js";
 import { payFromPurse } from "/page/purse.js";
@@ -63,8 +63,8 @@ export function Detail({ payment: before, list, own, balance, isAway, isNear, is
   return html`<section class="screen"><${Bar} title=${time}><button class="text" onClick=${() => go("History")}>${say("history")}</button></${Bar}>
     <${Slip} name=${say(direction === "in" ? "from" : "to", { name: called(payment) })} seal=${called(payment)} about=${paidVia(payment)}>
       <div role="status" class="lines">${(ended || disputed) && html`<${Yet}>${sureness(payment).marks} ${ended ? text : say("under-review")}</${Yet}>`}
-        <${Sum} minor=${minor} currency=${currency} kind=${ended ? "gone" : ""} /><p>${kind === "refund" ? say("refund") : payment.memo}</p>
-        ${!ended && html`<p>${!disputed && html`<${Marks} payment=${payment} /> `}${text} ${!id && sure && direction === "out" && kind === "payment" && say("paid-online")}</p>`}
+        <${Sum} minor=${minor} currency=${currency} kind=${ended ? "gone" : ""} /><p>${kind === "refund" ? say("refund") : memoOf(payment)}</p>
+        ${!ended && html`<p>${!disputed && html`<${Marks} payment=${payment} /> `}${text} ${!id && sure && direction === "out" && kind === "payment" && say(payment.isOlder ? "paid-older" : "paid-online")}</p>`}
         ${(ended || (direction === "in" && !sure && !disputed)) && html`<p class="soft">${why(payment)}</p>`}
         ${returned > 0 && !ended && html`<p class="lead">${say("refund")}: ${money(returned, currency)}</p>`}</div>
       <${Problem} text=${problem} /></${Slip}>

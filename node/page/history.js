@@ -11,8 +11,11 @@ const [ROWS, MORE] = [30, 2];
 /** More rows cost nothing for those that are there. */
 const Line = ({ payment, go }) => useMemo(() => html`<li><${Row} payment=${payment} go=${go} /></li>`, [payment]);
 
+/** Made on this phone with somebody else's money. The owner's copy has `via` too, but no key or slot. */
+const isAsDelegate = ({ via, key, slot }) => via && (key || slot);
+
 function total(rows) {
-  const out = rows.filter((it) => it.direction === "out" && it.kind === "payment" && !sureness(it).ended);
+  const out = rows.filter((it) => it.direction === "out" && it.kind === "payment" && !sureness(it).ended && !isAsDelegate(it));
   const sums = { ...takings(rows), paid: out.reduce((sum, it) => sum + it.amount_minor - it.returned_minor, 0) };
   const said = ["settled", "waits", "disputed", "paid"].filter((kind) => sums[kind] > 0);
   return said.map((kind) => say(`day-${kind}`, { sum: money(sums[kind], rows[0].currency) })).join(" · ");

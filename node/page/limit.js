@@ -3,6 +3,7 @@
 import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
 import { ask } from "/page/device.js";
+import { offlineFeature } from "/page/family.js";
 import { FirstScreen } from "/page/home.js";
 import { isLocked } from "/page/lock.js";
 import { isNotified } from "/page/notify.js";
@@ -36,17 +37,18 @@ export function Limit({ own, balance, account, payments, go, look }) {
   };
   const all = account && spendable(account, balance);
   const leads = (screen, text, more) => html`<button class="leads" onClick=${() => go(screen)}><span>${text}</span><span class="soft">${more}</span><${Icon} name="next" /></button>`;
+  const onlineOnly = !stopped && offlineFeature?.whyOnlineOnly();
   const none = balance.ended ? "limit-ended" : all === 0 ? "no-money-why" : "no-limit-why";
   return html`<section class="screen"><${Bar} title=${say("your-money")}>${account && html`<b>${money(all, currency)}</b>`}</${Bar}>
     <div class="body grows">${own && html`<${Shortcuts} go=${go} />`}
       <div class="steps"><h2>${say("your-limit")}</h2><${Sum} minor=${left} currency=${currency} kind="less" />
-        <p>${stopped ? say("stopped-why") : expiry ? say(once < left ? "limit-once" : "limit-until", { day: day(expiry), once: money(once, currency) }) : say(none)}</p>
+        <p>${onlineOnly || (stopped ? say("stopped-why") : expiry ? say(once < left ? "limit-once" : "limit-until", { day: day(expiry), once: money(once, currency) }) : say(none))}</p>
         ${!stopped && expiry && once < left && html`<p class="small">${say("limit-penalty")}</p>`}
-        ${told?.why && !stopped && html`<p class="small">${whyLimit(told.why, told.is_less, left > told.why.limit_minor)} ${left > told.why.limit_minor && say("why-stays")}</p>`}
-        <p class="soft small">${say(stopped ? "stopped-again" : "limit-renews")}</p>
+        ${told?.why && !stopped && !onlineOnly && html`<p class="small">${whyLimit(told.why, told.is_less, left > told.why.limit_minor)} ${left > told.why.limit_minor && say("why-stays")}</p>`}
+        ${!onlineOnly && html`<p class="soft small">${say(stopped ? "stopped-again" : "limit-renews")}</p>`}
         ${own?.clock_ahead_s ? html`<p class="soft small">${say(own.clock_ahead_s > 0 ? "clock-ahead" : "clock-behind", { duration: duration(Math.abs(own.clock_ahead_s)) })}</p><${ResetClock} own=${own} look=${look} />` : null}
         ${asked && html`<p><b>${say("asked", { sum: money(asked, currency) })}</b></p>`}
-        ${!stopped && html`<div class="field"><label class="small">${say("other-limit", { currency: sign(currency) })}<input inputmode="decimal" value=${sum} onInput=${(it) => setSum(it.target.value)} /></label>
+        ${!stopped && !onlineOnly && html`<div class="field"><label class="small">${say("other-limit", { currency: sign(currency) })}<input inputmode="decimal" value=${sum} onInput=${(it) => setSum(it.target.value)} /></label>
           <button class="or" onClick=${wish}>${say("ask-bank")}</button></div>`}
         <${Problem} text=${problem || (!asked && last?.reason)} /></div>
       ${own && html`<div>${leads("Account", say("account"), account && money(account.balance_minor, currency))}${(!platform.isLoopback || isLocked()) && leads("Lock", say("lock"), say(isLocked() ? "on" : "off"))}

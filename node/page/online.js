@@ -7,9 +7,9 @@ import { ask } from "/page/device.js";
 import { lazyScreen } from "/page/lazy.js";
 import { sendOnce } from "/page/once.js";
 import { Back, Bar, Dock, Sum, Yet } from "/page/parts.js";
-import { bankNow, called } from "/page/payment.js";
+import { bankNow, called, memoOf } from "/page/payment.js";
 import { payFromPurse } from "/page/purse.js";
-import { ReceiptLink } from "/page/receipts.js";
+import { ReceiptLink, readsReceipts } from "/page/receipts.js";
 import { Paid, Sealed, Slip } from "/page/slip.js";
 import { clock, day, has, say } from "/page/words.js";
 
@@ -48,7 +48,7 @@ export function draft({ request, payee, name, memo, currency }, uri, minor, { ac
   return {
     key: isPoster ? `${request}-${Date.now()}` : request,
     order: { from: account, to: uri, amount_minor: minor, place },
-    request, counterparty: payee, name, memo, currency, time,
+    request, counterparty: payee, name, memo, currency, time, isOlder: uri !== payee && !readsReceipts(uri),
     amount_minor: minor, returned_minor: 0, direction: "out", kind: "payment", state: "signed",
   };
 }
@@ -115,14 +115,14 @@ export function Online({ payment, credits, own, balance, go, settle, answered })
   // A share is not paid before all are, and what the bank reviews not before it says so.
   const isHeld = paid?.hold || (paid?.review && paid.review !== "released");
   useEffect(() => { if (isHeld) go("Detail", { payment: paid, isFresh: true }); }, [Boolean(paid)]);
-  if (paid && !isHeld) return html`<${Paid} payment=${paid} own=${own} balance=${balance} more=${say("paid-online")} go=${go}><${ReceiptLink} payment=${paid} own=${own} go=${go} /></${Paid}>`;
+  if (paid && !isHeld) return html`<${Paid} payment=${paid} own=${own} balance=${balance} more=${say(payment.isOlder ? "paid-older" : "paid-online")} go=${go}><${ReceiptLink} payment=${paid} own=${own} go=${go} /></${Paid}>`;
   if (isBusy || paid) return html`<${Sealed} payment=${payment} mine=${balance.name} />`;
   if (state.approval || /^policy-|approval/.test(state.code) || (state.code && payment.order.delegation && !canWait)) {
     return html`<${FamilyOutcome} ...${state} payment=${payment} wrong=${wrong} retry=${pay} route=${{ screen: "Home" }} go=${go} />`;
   }
   return html`<section class="screen"><${Bar} title="${day(payment.time)}, ${clock(payment.time)}" />
     <${Slip} name=${called(payment)}><div class="lines" role="status"><${Yet}>${wrong ? `✕ ${say("nothing")}` : `◔ ${say("no-answer")}`}</${Yet}>
-      <${Sum} minor=${payment.amount_minor} currency=${payment.currency} kind=${wrong ? "gone" : ""} /><p>${payment.memo}</p>${!wrong && html`<p class="soft">${say("no-answer-why")}</p>`}</div>
+      <${Sum} minor=${payment.amount_minor} currency=${payment.currency} kind=${wrong ? "gone" : ""} /><p>${memoOf(payment)}</p>${!wrong && html`<p class="soft">${say("no-answer-why")}</p>`}</div>
       <${Problem} text=${wrong || problem} />${isBarred && html`<${LogIn} own=${own} />`}</${Slip}>
     <${Dock}>${canWait ? html`<${Back} go=${go} text=${say("not-now")} /><button class="do" onClick=${() => pay({ may_wait: true })}>${say("let-wait")}</button>`
       : wrong ? html`<${Back} kind="do" go=${go} text=${say("done")} />` : html`<${Back} go=${go} text=${say("later")} /><button class="do" onClick=${() => pay()}>${say("ask-again")}</button>`}</${Dock}></section>`;

@@ -1,7 +1,7 @@
 // What many screens have.
 
 import { html } from "/page/vendor/preact.js";
-import { called, paidVia, sureness } from "/page/payment.js";
+import { called, memoOf, paidVia, sureness } from "/page/payment.js";
 import { clock, money, say, shortDay } from "/page/words.js";
 
 const ICONS = {
@@ -69,9 +69,9 @@ export const Yet = ({ children }) => html`<p class="yet">${children}</p>`;
 
 /** One payment in a list. `isDated` says its day, too. */
 export function Row({ payment, go, isDated }) {
-  const { time, kind, memo, direction, amount_minor: minor, returned_minor: returned, currency } = payment;
+  const { time, kind, direction, amount_minor: minor, returned_minor: returned, currency } = payment;
   const isGone = sureness(payment).ended || returned >= minor;
-  const what = kind === "refund" ? say("refund") : returned > 0 ? `${say("refund")}: ${money(returned, currency)}` : memo;
+  const what = kind === "refund" ? say("refund") : returned > 0 ? `${say("refund")}: ${money(returned, currency)}` : memoOf(payment);
   return html`<button class="entry" onClick=${() => (payment.claim ? go("Taken", { id: payment.claim }) : go("Detail", { payment }))}><b class="initial" aria-hidden="true">${initial(called(payment))}</b>
     <span class="who">${called(payment)}</span><b class="much ${isGone ? "gone" : ""}">${direction === "in" ? "+" : "−"} ${money(minor, currency)}</b>
     <span class="who soft small">${[isDated ? shortDay(time) : clock(time), paidVia(payment), what].filter(Boolean).join(" · ")}</span><${Marks} payment=${payment} /></button>`;

@@ -30,6 +30,9 @@ export function called({ name, counterparty, payee, kind, hold, review, voucher 
 /** Names owner and delegate, if a delegate made the payment. */
 export const paidVia = ({ via, kind }) => via && kind === "payment" && say("paid-via", via);
 
+/** The memo to display: a group's settle-up is shown without its ID. */
+export const memoOf = ({ memo }) => (/^Settle-up \w{6}-\w{6}-\w{8}$/.test(memo) ? say("settle-up") : memo);
+
 /** What is said aloud when money has come. */
 export const spoken = (sum, name) => say(name ? "say-received" : "say-received-alone", { sum, name });
 
@@ -86,7 +89,7 @@ export function why({ verdict, outcome, reason }) {
 
 /** What people find a payment by. */
 export const findable = (payment) =>
-  `${called(payment)} ${payment.memo} ${money(payment.amount_minor, payment.currency)} ${payment.amount_minor / 10 ** decimals(payment.currency)}`.toLowerCase().normalize();
+  `${called(payment)} ${memoOf(payment)} ${money(payment.amount_minor, payment.currency)} ${payment.amount_minor / 10 ** decimals(payment.currency)}`.toLowerCase().normalize();
 
 /**
  * Earned with these payments, without what was given back: paid by the bank already, on its way there, and disputed. With how many

@@ -1,7 +1,7 @@
 // A receipt, or a day, as a picture that any messenger takes.
 
 import { useState } from "/page/vendor/preact.js";
-import { called, paidVia, sureness } from "/page/payment.js";
+import { called, memoOf, paidVia, sureness } from "/page/payment.js";
 import { platform } from "/page/platform.js";
 import { clock, date, money, say } from "/page/words.js";
 
@@ -66,7 +66,7 @@ export function useShare() {
     const { direction, kind, currency, time, returned_minor: returned, id = payment.ref ?? "" } = payment;
     const [from, to] = direction === "in" ? [called(payment), mine] : [mine, called(payment)];
     const rows = [
-      ["row-from", paidVia(payment) || from], ["row-to", to], ["what-for", payment.memo], ["row-when", `${date(time)}, ${clock(time)}`],
+      ["row-from", paidVia(payment) || from], ["row-to", to], ["what-for", memoOf(payment)], ["row-when", `${date(time)}, ${clock(time)}`],
       ["row-state", sureness(payment).text], ["refund", returned > 0 && money(returned, currency)], ["row-bank", own?.bank], ["row-number", id.slice(0, 16)],
     ];
     const title = sureness(payment).ended ? say("nothing") : say(kind === "refund" ? "refund" : "row-receipt");

@@ -15,7 +15,7 @@ const lacking = async (minor) => minor - (await ask("/v1/account", {})).balance_
  * bank has not heard of is not in its `balance` any more.
  */
 export const spendable = (account, balance) =>
-  account.balance_minor + Math.min(balance.left_minor, account.devices.find((it) => it.is_this)?.reserved_minor ?? 0);
+  account.balance_minor + Math.min(balance.left_minor + (balance.returning_minor ?? 0), account.devices.find((it) => it.is_this)?.reserved_minor ?? 0);
 
 /** A gateway of an earlier release does not know `entries`, and a refund takes none. */
 const isEarlier = ({ status, code }) => status === 422 && !code;

@@ -3,7 +3,7 @@
 import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
 import { Bar, Dock, Icon, Seal, Small, Sum } from "/page/parts.js";
-import { called, paidVia, sureness } from "/page/payment.js";
+import { called, memoOf, paidVia, sureness } from "/page/payment.js";
 import { useShare } from "/page/picture.js";
 import { announce } from "/page/sound.js";
 import { ago, say, seconds } from "/page/words.js";
@@ -14,7 +14,7 @@ export const Slip = ({ name, seal = name, checked, about, children }) => html`<d
 
 /** It has left, and nobody has answered yet. `mine` is the payer's name. */
 export const Sealed = ({ payment, mine, text = say("sealed"), children }) => html`<section class="screen"><${Bar} title=${say("pay-it")} />
-  <${Slip} name=${called(payment)}><${Sum} minor=${payment.amount_minor} currency=${payment.currency} /><p>${payment.memo}</p><${Seal} name=${mine} kind="pressed" /></${Slip}>
+  <${Slip} name=${called(payment)}><${Sum} minor=${payment.amount_minor} currency=${payment.currency} /><p>${memoOf(payment)}</p><${Seal} name=${mine} kind="pressed" /></${Slip}>
   <${Dock}>${children}<p class="sealed" role="status">${text}</p></${Dock}></section>`;
 
 /** Green, and alive: the seconds run and say how long ago it was, so that no picture of an earlier one passes for it. */

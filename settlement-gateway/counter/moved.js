@@ -3,7 +3,7 @@
 import { html, useState } from "/page/vendor/preact.js";
 import { save } from "/counter/api.js";
 import { useData } from "/counter/data.js";
-import { given, Problem, Screen } from "/counter/parts.js";
+import { given, memoText, Problem, Screen } from "/counter/parts.js";
 import { change, clockOf, dayOf, monthOf, say, thisMonth } from "/counter/words.js";
 
 /** What most people save; the others are on the screen for statements. */
@@ -23,7 +23,7 @@ function Line({ line, account, currency, isOwn }) {
   const what = say(line.by_bank ? "by-bank" : `${kind}-${minor < 0 ? "out" : "in"}`);
   // Cash has nobody on the other side.
   const name = kind === "counter" ? "" : other;
-  const shown = html`<span><b>${name || what}</b><small>${[clockOf(date, time), name && what, memo, slip && say("slip-number", { slip }), account].filter(Boolean).join(" · ")}</small></span>
+  const shown = html`<span><b>${name || what}</b><small>${[clockOf(date, time), name && what, memoText(memo), slip && say("slip-number", { slip }), account].filter(Boolean).join(" · ")}</small></span>
     <span class="sum ${minor > 0 ? "sure" : ""}">${change(minor, currency)}</span>`;
   return isOwn && kind === "transfer" && !line.by_bank ? html`<a href="#/payment/${id}">${shown}</a>` : html`<div>${shown}</div>`;
 }

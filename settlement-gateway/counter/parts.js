@@ -53,7 +53,7 @@ export function Big({ minor, currency }) {
 
 /** Who is on the other side, and how much it is about. */
 export const Deal = ({ how, name, isShop, minor, currency, memo }) => html`<div class="deal"><p>${how}</p><p class="name">${name}</p>${isShop && html`<p class="sure">✓ ${say("shop")}</p>`}
-  <${Big} minor=${minor} currency=${currency} />${memo && html`<p class="memo">${memo}</p>`}</div>`;
+  <${Big} minor=${minor} currency=${currency} />${memo && html`<p class="memo">${memoText(memo)}</p>`}</div>`;
 
 /** A field with its name, a hint, and what is wrong with it. */
 export function Field({ id, label, hint, wrong, change, ...input }) {
@@ -103,3 +103,6 @@ export function Password({ kind, value, change, hint }) {
   return html`<${Field} id="password" label=${say(kind)} hint=${hint} type=${isShown ? "text" : "password"} autocomplete=${kind} autocapitalize="none" spellcheck=${false} required value=${value} change=${change} />
     <label class="tick"><input type="checkbox" checked=${isShown} onChange=${(it) => show(it.target.checked)} />${say("show-password")}</label>`;
 }
+
+/** The memo to display: a group's settle-up is shown without its ID. */
+export const memoText = (memo) => (/^Settle-up \w{6}-\w{6}-\w{8}$/.test(memo) ? say("settle-up") : memo);

@@ -8,6 +8,6 @@ export { MinorLock, unlockMinor } from "/page/features/family/lock.js";
 export { FamilyLog } from "/page/features/family/log.js";
 export { FamilyMember } from "/page/features/family/member.js";
 export { Family, FamilyCode, FamilyInvite } from "/page/features/family/overview.js";
-export { Outcome, PayFrom } from "/page/features/family/pay.js";
+export { Outcome, PayFrom, approvedPayments } from "/page/features/family/pay.js";
 
 export const hasStyles = true;

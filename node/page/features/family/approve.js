@@ -7,6 +7,7 @@ import { reason } from "/page/features/family/rules.js";
 import { isLocked, unlock } from "/page/lock.js";
 import { Back, Bar, Dock, Icon, Sum, Yet } from "/page/parts.js";
 import { fillAccount } from "/page/purse.js";
+import { memoOf } from "/page/payment.js";
 import { Slip } from "/page/slip.js";
 import { clock, money, say } from "/page/words.js";
 
@@ -27,7 +28,7 @@ export function FamilyApprove({ approval: opened, family, go }) {
   return html`<section class="screen"><${Bar} title=${say("family-asks", spender)}>
       ${isPending && html`<${Back} go=${go} kind="text" text=${say("later")} />`}</${Bar}>
     <${Slip} name=${approval.payee.name} checked=${say("name-checked")}>
-      <${Sum} minor=${minor} currency=${currency} kind=${isPending || isPaid ? "" : "gone"} /><p>${approval.memo}</p>
+      <${Sum} minor=${minor} currency=${currency} kind=${isPending || isPaid ? "" : "gone"} /><p>${memoOf(approval)}</p>
       <div class="lines" role="status">
         ${isPending && html`<${Yet}>${reason(approval.reason)}</${Yet}>
           <p class="soft">${say(`family-approve-${kind}`, { time: clock(approval.expires_at) })}</p>`}

@@ -3,7 +3,7 @@
 import { html } from "/page/vendor/preact.js";
 import { family } from "/page/family.js";
 import { hasLock } from "/page/features/family/lock.js";
-import { findMandate } from "/page/features/family/model.js";
+import { findMandate, isInForce } from "/page/features/family/model.js";
 import { unanswered } from "/page/online.js";
 import { Icon, Seal } from "/page/parts.js";
 import { called } from "/page/payment.js";
@@ -14,6 +14,8 @@ import { money, say } from "/page/words.js";
 
 /** Stores the ids of the notices that were read. */
 const READ = "family.read";
+/** Stores the ids of the ended mandates whose cards were dismissed. */
+const DISMISSED = "family.dismissed";
 const NEWS_MAX = 2;
 
 /** @param {{ amount_minor: number, currency: string }} it */
@@ -62,15 +64,34 @@ export function urgentCards(own, go) {
   ].filter(Boolean);
 }
 
+/** @param {Go} go Tells a spender that a mandate has ended, unless another has replaced it. */
+function endedCards(go) {
+  const own = family().mandates.filter((it) => it.role === "spender");
+  const dismissed = localStorage.getItem(DISMISSED) ?? "";
+  const current = own.filter(isInForce).map((it) => it.kind + it.supervisor.account);
+  const ended = own.filter((it) => it.state === "revoked" && !dismissed.includes(it.id) && !current.includes(it.kind + it.supervisor.account));
+  return ended.slice(0, 1).map(({ id, kind, supervisor }) => {
+    const dismiss = () => {
+      localStorage.setItem(DISMISSED, `${dismissed},${id}`);
+      go("Home");
+    };
+    return html`<${Card} key=${id} name=${supervisor.name} text=${say(`family-ended-${kind}`, supervisor)} button="done" open=${dismiss} />`;
+  });
+}
+
 /** @param {Go} go Returns the newest unread notice of each mandate. */
 export function noticeCards(go) {
   /** @param {Notice} notice */
   const news = (notice) => {
     const mandate = findMandate(notice.mandate);
+    // An offline phone cannot know that its mandate was paused or ended.
+    const isLate = notice.what === "family-violated" && (mandate?.state === "revoked" || mandate?.offline.stopped_for === "policy-suspended");
     return html`<${Card} key=${notice.id} name=${notice.name} icon=${mandate ? undefined : "wait"}
-      text=${say(`note-${notice.what}`, { ...notice, sum: sum(notice) })} detail=${notice.payee && say("to", { name: notice.payee })}
+      text=${say(isLate ? "family-paid-late" : `note-${notice.what}`, { ...notice, sum: sum(notice) })}
+      detail=${notice.payee && say("to", { name: notice.payee })}
       open=${() => (mandate ? go("FamilyLog", { mandate }) : go("FamilyDigest", { weeksAgo: 1 }))} />`;
   };
   const unread = unreadNotices();
-  return unread.filter((notice) => notice === unread.find((it) => it.mandate === notice.mandate)).slice(0, NEWS_MAX).map(news);
+  const newest = unread.filter((notice) => notice === unread.find((it) => it.mandate === notice.mandate));
+  return [...endedCards(go), ...newest.slice(0, NEWS_MAX).map(news)];
 }

@@ -17,7 +17,8 @@ import { clock, day, has, money, say } from "/page/words.js";
 /** @param {{ entry: Entry, mandate: Mandate }} props */
 function Line({ entry: { type, at, amount_minor: minor, payee, approval, code, policy }, mandate }) {
   const { kind, supervisor, spender, currency } = mandate;
-  const what = say(type === "paid" && approval ? `family-log-approved-${kind}` : `family-log-${type}`, supervisor);
+  const label = type === "violated" && /inactive|suspended/.test(code ?? "") ? "late" : type;
+  const what = say(type === "paid" && approval ? `family-log-approved-${kind}` : `family-log-${label}`, supervisor);
   const rules = Object.entries(policy ? describe({ ...mandate, policy }) : {}).filter(([, text]) => text);
   const via = type === "paid" && kind === "delegation" && say("paid-via", { owner_name: supervisor.name, delegate_name: spender.name });
   const details = [

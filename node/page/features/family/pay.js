@@ -7,6 +7,7 @@ import { change, findMandate, guardianship, useAction } from "/page/features/fam
 import { reason, refusal } from "/page/features/family/rules.js";
 import { unlock } from "/page/lock.js";
 import { newKey } from "/page/once.js";
+import { unanswered } from "/page/online.js";
 import { Back, Bar, Dock, Icon, Sum, Yet } from "/page/parts.js";
 import { called } from "/page/payment.js";
 import { fillAccount } from "/page/purse.js";
@@ -45,6 +46,14 @@ export function PayFrom({ minor, currency, isOnly, draft, go }) {
   };
   return html`<div class="lines family-sources"><${Problem} text=${problem} />${usable.map(source)}</div>`;
 }
+
+/** @param {{ ref: string }[]} listed Returns a delegate's approved payments whose outcome was not opened yet, for the payment list. */
+export const approvedPayments = (listed) => unanswered().flatMap((/** @type {any} */ payment) => {
+  const approval = family().approvals.find((it) => it.id === payment.approval?.id);
+  if (approval?.kind !== "delegation" || !approval.payment || listed.some((it) => it.ref === approval.payment)) return [];
+  const via = { delegation: approval.mandate, owner_name: approval.supervisor.name, delegate_name: approval.spender.name };
+  return [{ ...payment, ref: approval.payment, state: "settled", via }];
+});
 
 /** @param {OutcomeProps} props */
 function Waiting({ payment, approval, retry, go }) {

@@ -10,7 +10,7 @@ import { loadFeature } from "/page/lazy.js";
 import { unlock } from "/page/lock.js";
 import { money, say } from "/page/words.js";
 
-export { refreshKeys } from "/page/features/offline-key/keys.js";
+export { refreshKeys, returning } from "/page/features/offline-key/keys.js";
 
 /** @typedef {import("../family/model.js").Mandate} Mandate */
 
@@ -26,6 +26,14 @@ export function minorRefusal(payment) {
   const mandate = guardianship();
   const rule = mandate && brokenRule(mandate, payment);
   return rule ? phrase(rule, mandate) : "";
+}
+
+/** Returns why a minor has no offline limit, if that is the guardian's doing. */
+export function whyOnlineOnly() {
+  const mandate = guardianship();
+  if (mandate?.offline.limit_minor !== 0) return "";
+  if (mandate.state === "suspended") return phrase("offline-paused", mandate);
+  return phrase(mandate.offline.stopped_for ? "offline-stopped-spender" : "offline-never", mandate);
 }
 
 /** @param {number} minor Whether a minor's daily cap has room for this amount only in the money set aside offline. */

@@ -4,6 +4,7 @@ import { html, useState } from "/page/vendor/preact.js";
 import { request, useAction, useResource, viewPath } from "/page/features/statements/api.js";
 import { formatDate } from "/page/features/statements/calendar.js";
 import { GST_RATES, Select } from "/page/features/statements/controls.js";
+import { memoOf } from "/page/payment.js";
 import { money, say } from "/page/words.js";
 
 const SUGGESTIONS_MAX = 6;
@@ -45,7 +46,7 @@ function Line({ item, view, accounts, knownTags, changed }) {
     line.kind === "refund" && say("refund"),
     line.other && !["income", "spending"].includes(flow) && say(`st-flow-${flow}`),
     category && category !== "other" && say(`st-category-${category}`),
-    line.memo,
+    memoOf(line),
     accounts.length > 1 && accounts.find((it) => it.account === item.account)?.name,
   ];
   const saved = () => {
