@@ -24,8 +24,7 @@ import { People, Person, tellBank } from "/page/people.js";
 import { platform } from "/page/platform.js";
 import { CheckReceipt, ShowReceipt } from "/page/receipts.js";
 import { isPutAway, openSale, tellWithdrawn } from "/page/sale.js";
-import { loadDecoder } from "/page/scan.js";
-import { LAZY_SCREENS } from "/page/screens.js";
+import { LAZY_SCREENS, loadEssentials } from "/page/screens.js";
 import { ShortCode, Taken } from "/page/taken.js";
 import { Village, callBoxes, learn } from "/page/village.js";
 import { withVouchers } from "/page/voucher-sale.js";
@@ -95,7 +94,7 @@ function Wallet() {
         setKnown({ own });
         return;
       }
-      const [balance, { payments }] = await Promise.all([ask("/v1/balance"), ask("/v1/history")]);
+      const [balance, { payments }] = await Promise.all([ask("/v1/balance"), ask("/v1/history"), loadEssentials()]);
       balance.returning_minor = offlineFeature?.returning(payments);
       payments.push(...(await offlineFeature?.refreshKeys(own)) ?? []);
       tellApart(payments);
@@ -135,7 +134,6 @@ function Wallet() {
   }, [device.state]);
   useEffect(() => { if (device.state === "open" && known?.own?.joined) callBoxes(); }, [device, known?.own?.joined]);
   useEffect(() => { if (known?.own?.joined) tendGroups(); }, [known?.own?.joined]);
-  useEffect(() => { if (known?.balance?.currency) loadDecoder().catch(() => {}); }, [known?.balance?.currency]);
   useEffect(() => learn(bank.account?.box), [bank.account?.box]);
   useEffect(() => {
     // On a table another phone's code is held to this one's camera.

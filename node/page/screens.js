@@ -1,6 +1,7 @@
 // The screens that are loaded on demand.
 
-import { lazyScreen } from "/page/lazy.js";
+import { lazyScreen, loadFeature } from "/page/lazy.js";
+import { loadDecoder } from "/page/scan.js";
 
 /** The screens that each feature or module exports. `go(name, props)` opens one. */
 const FEATURES = {
@@ -21,3 +22,10 @@ const FEATURES = {
 export const LAZY_SCREENS = Object.fromEntries(
   Object.entries(FEATURES).flatMap(([feature, names]) => names.map((name) => [name, lazyScreen(feature, name)])),
 );
+
+/** @type {Promise<unknown> | undefined} */
+let essentials;
+
+/** Loads the QR decoder and the single-module screens. A wallet that has just joined may lose its network before they are cached. */
+export const loadEssentials = () =>
+  (essentials ??= Promise.allSettled([loadDecoder(), ...Object.keys(FEATURES).filter((it) => it.endsWith(".js")).map(loadFeature)]));
