@@ -25,6 +25,10 @@ const ELEMENT: &str = "element-6066-11e4-a52e-4f735466cecf";
 
 /// Aims at an element. The driver finds its place first and taps later: if the page has moved meanwhile, the tap reaches nothing.
 const AIM: &str = "const [element] = arguments;
+    // The driver does not scroll an element out from under the sticky bottom bar.
+    const { x, y, width, height } = element.getBoundingClientRect();
+    const isUnderBar = document.elementFromPoint(x + width / 2, (y + Math.min(y + height, innerHeight)) / 2)?.closest('.dock');
+    if (isUnderBar && !element.closest('.dock')) element.scrollIntoView({ block: 'center' });
     if (!('aim' in window)) addEventListener('click', (tap) => {
         if (!window.aim || !tap.isTrusted) return;
         if (tap.composedPath().includes(window.aim)) return void (window.aim = null);

@@ -20,10 +20,6 @@ const SHOWN: &str = "return navigator.serviceWorker.getRegistration().then((it) 
 
 fn settings(phone: &Window<'_>) {
     phone.sees("What do you do most?").unwrap();
-    // The row lies under the bar at the bottom.
-    phone
-        .run("[...document.querySelectorAll('.leads')].at(-2).scrollIntoView({ block: 'center' })")
-        .unwrap();
     phone.press("Notifications").unwrap();
 }
 
