@@ -36,7 +36,9 @@ impl Observed {
                 accounts.iter().find(|it| it["account"] == *id).context("an account is gone")?;
             let shares = holds.iter().filter(is_bill).flat_map(|it| list(&it["hold"]["shares"]));
             let shares = shares.filter(|it| it["from"] == *id && it["is_paid"] == true);
-            let reviewed = reviews.iter().filter(|it| it["account"] == *id);
+            // A fraud flag is a review without a payment.
+            let reviewed =
+                reviews.iter().filter(|it| it["account"] == *id && !it["payment"].is_null());
             let in_review = reviewed.map(|it| number(&it["payment"]["amount_minor"])).sum();
             let in_bills = shares.map(|it| number(&it["amount_minor"])).sum();
             for (what, seen, expected) in [
