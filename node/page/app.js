@@ -12,10 +12,8 @@ import { familyFeature, offlineFeature, useFamily } from "/page/family.js";
 import { tendGroups } from "/page/groups.js";
 import { Home } from "/page/home.js";
 import { Again, Digits, Join, Newcomer, Unusable } from "/page/join.js";
-import { Laptop } from "/page/laptop.js";
 import { screenToResume } from "/page/lazy.js";
 import { Lock } from "/page/lock.js";
-import { Notify, keepNotified } from "/page/notify.js";
 import { Online } from "/page/online.js";
 import { Message } from "/page/parts.js";
 import { Asked, Confirm, Pay } from "/page/pay.js";
@@ -40,7 +38,7 @@ const SAME_PURCHASE_S = 600;
 /** So long a line may take to come, or to come back, before anybody reads that there is none; milliseconds. */
 const AWAY_AFTER = 3000;
 
-const SCREENS = { Again, Ask, Asked, CheckReceipt, Collect, Confirm, Detail, Digits, Home, Laptop, Lock, Notify, Online, Pay, People, Person, Poster, Refund, ShortCode, ShowReceipt, Taken, Village, Waiting, ...LAZY_SCREENS, ...platform.screens };
+const SCREENS = { Again, Ask, Asked, CheckReceipt, Collect, Confirm, Detail, Digits, Home, Lock, Online, Pay, People, Person, Poster, Refund, ShortCode, ShowReceipt, Taken, Village, Waiting, ...LAZY_SCREENS, ...platform.screens };
 
 /** Screens at which somebody waits for a payment. */
 const AWAITING = ["Ask", "Collect", "Poster", "Online"];
@@ -123,7 +121,7 @@ function Wallet() {
     tellBank();
     tellWithdrawn();
   }, [known?.own?.online, known?.own?.digits]);
-  useEffect(() => { if (known?.own?.online && !known.own.digits) keepNotified(); }, [known?.own?.online, language]);
+  useEffect(() => { if (known?.own?.online && !known.own.digits) import("/page/notify.js").then((it) => it.keepNotified(), () => {}); }, [known?.own?.online, language]);
   useEffect(() => {
     if (device.state !== "open") return;
     look();

@@ -7,8 +7,6 @@ import { unlock } from "/page/lock.js";
 import { Back, Bar, Dock } from "/page/parts.js";
 import { say } from "/page/words.js";
 
-export const isLogin = (text) => /^\s*HUNDI-LOGIN:/.test(text);
-
 export function Laptop({ code, own, go }) {
   const [{ isDone, problem }, setState] = useState({});
   const failed = ({ status, message }) => setState({ problem: status === 0 ? say("not-reached") : message });

@@ -6,7 +6,6 @@ import { Problem, Scanner, isPayment } from "/page/codes.js";
 import { ask } from "/page/device.js";
 import { family, familyFeature, offlineFeature } from "/page/family.js";
 import { billOf, isInvitation } from "/page/groups.js";
-import { isLogin } from "/page/laptop.js";
 import { isLocked, unlock } from "/page/lock.js";
 import { draft, draftAsked, isOfBank, unanswered, useAccount } from "/page/online.js";
 import { Back, Bar, Dock, Gap, Icon, Sum } from "/page/parts.js";
@@ -20,6 +19,8 @@ import { isShort, takeScanned } from "/page/taken.js";
 import { isBox, learn } from "/page/village.js";
 import { where } from "/page/where.js";
 import { clock, date, money, readSum, say, sign } from "/page/words.js";
+
+const isLogin = (text) => /^\s*HUNDI-LOGIN:/.test(text);
 
 /** Whether a text holds an alias, or is a phone or account number. A long code beside a mention takes precedence. */
 const isAliasOrNumber = (text) => /(^|\W)[@＠]|pay=%40|^(tel:)?([^\p{L}\p{Nd}]*\p{Nd}){10}\P{L}*$/u.test(text) && !/[\w-]{40}|hundi\*|join=/i.test(text);

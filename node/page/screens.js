@@ -8,7 +8,9 @@ const FEATURES = {
   "/page/account.js": ["Account"],
   "/page/evening.js": ["Evening"],
   "/page/history.js": ["History"],
+  "/page/laptop.js": ["Laptop"],
   "/page/limit.js": ["Limit"],
+  "/page/notify.js": ["Notify"],
   "/page/vouchers.js": ["NewVoucher", "Voucher", "Vouchers"],
   "/page/groups": ["Groups"],
 
