@@ -348,13 +348,13 @@ class Payments(WalletTest):
 
     def test_aliases_family_and_statements_open_in_the_app(self) -> None:
         asha = self.app(self.world.customer("Asha"))
-        asha.press("Aliases", "New alias")
+        asha.press("You have", "Aliases", "New alias")
         asha.paste("[name=handle]", "asha.tea")
         asha.press("Make the alias")
         self.assertIn("asha.tea", asha.press_for("Copy link", "copy")["text"])
-        asha.press("Done", "Back", "Family")
+        asha.press("Done", "Back", "You have", "Family")
         asha.sees("Let family pay")
-        asha.press("Back", "Statements", "Download")
+        asha.press("Back", "You have", "Statements", "Download")
         asha.sees("Excel")
         # Only delegates and minors have a screen that loads this feature.
         asha.run("return import('/page/lazy.js').then((it) => it.loadFeature('offline-key')).then(() => null)")
