@@ -11,7 +11,7 @@ import { ask, brought, enter, onNews, phone, table, watch } from "/page/device.j
 import { familyFeature, offlineFeature, useFamily } from "/page/family.js";
 import { tendGroups } from "/page/groups.js";
 import { Home } from "/page/home.js";
-import { Again, Digits, Join, Newcomer, Unusable } from "/page/join.js";
+import { Again, Digits, Join, Newcomer, Unusable, isJoining } from "/page/join.js";
 import { screenToResume } from "/page/lazy.js";
 import { Lock } from "/page/lock.js";
 import { Online } from "/page/online.js";
@@ -144,7 +144,7 @@ function Wallet() {
   if (problem?.status === 401) return html`<${Message} text=${say("closed")} command="hundi page" />`;
   if (problem?.status === 0 && (!known?.own || platform.isLoopback)) return html`<${Message} text=${say("silent")} command="hundi run" />`;
   if (!known) return problem && html`<${Message} text=${problem.message} />`;
-  if (known.own && !known.balance?.currency) {
+  if (known.own && (!known.balance?.currency || (isJoining && !known.own.joined))) {
     return html`<${Join} key=${language} own=${known.own} isPrivate=${device.isPrivate} invitation=${brought.invitation} look=${look} redraw=${() => redraw((it) => it + 1)} />`;
   }
   if (!known.balance.currency) return html`<${Newcomer} />`;

@@ -10,6 +10,9 @@ import { Back, Bar, Dock, Seal, Sum } from "/page/parts.js";
 import { platform } from "/page/platform.js";
 import { language, money, say, switchLanguage } from "/page/words.js";
 
+/** The enrolment can arrive through the mesh before the join response, which brings the digits. */
+export let isJoining = false;
+
 /** Why a device does not answer, and what to do. */
 export function Unusable({ state, detail }) {
   if (state === "opening") return html`<section class="screen" aria-busy="true"></section>`;
@@ -52,10 +55,12 @@ export function Join({ own, invitation, isPrivate, look, redraw }) {
     setProblem("");
     try {
       stay();
+      isJoining = true;
       await ask("/v1/join", { invitation: secret });
       delete brought.invitation;
       await look();
     } catch (refused) {
+      isJoining = false;
       // Without a connection the invitation is as good as before.
       setProblem(refused.status === 0 ? say("join-offline") : refused.message);
       if (refused.status !== 0) setSecret(null);

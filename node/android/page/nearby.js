@@ -9,7 +9,7 @@ import { say } from "/page/words.js";
 /**
  * @typedef {{ bluetooth: boolean, bluetooth_peers: number, wifi_peers: number, problems: string[], integrity: string | null }} Mesh
  * @typedef {{ mesh: Mesh, carried: number, online: boolean, digits?: string }} Phone
- * @typedef {{ own: Phone, account?: object, screen: string, go: import("../../page/platform.js").Go, look: () => Promise<void> }} ScreenProps
+ * @typedef {{ own: Phone, screen: string, go: import("../../page/platform.js").Go, look: () => Promise<void> }} ScreenProps
  */
 
 /** @type {Record<string, string>} The button label of each problem that the owner can fix. */

@@ -21,13 +21,12 @@ const SETUP_SHOWN = "app-setup-shown";
 wordFolders.push("/page/app-words");
 
 /** @param {import("/page/nearby.js").ScreenProps} props */
-function Overlay({ account, own, screen, go }) {
+function Overlay({ own, screen, go }) {
   // The home screen shows the digits until the bank has compared them.
   const isSecret = SECRET_SCREENS.includes(screen) || (screen === "Home" && Boolean(own.digits));
   useLayoutEffect(() => (isSecret ? undefined : hold("shareable")), [isSecret]);
   useEffect(() => { savePreferences().catch(() => {}); }, [language]);
-  // While joining, the phone can briefly appear to have no digits. The bank shows the account only after confirming them.
-  const needsSetup = screen === "Home" && Boolean(account) && !own.digits && own.mesh.problems.includes("nearby-permission");
+  const needsSetup = screen === "Home" && !own.digits && own.mesh.problems.includes("nearby-permission");
   useEffect(() => {
     if (!needsSetup || localStorage.getItem(SETUP_SHOWN)) return;
     localStorage.setItem(SETUP_SHOWN, "yes");
