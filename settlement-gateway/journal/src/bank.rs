@@ -16,6 +16,7 @@ use crate::past::EventHistory;
 use crate::renewal::Penalty;
 use crate::state::apply::ApplyError;
 use crate::state::clearings::Correspondent;
+use crate::state::event::FORMAT;
 use crate::state::event::{Change, Event};
 use crate::state::fault::Fault;
 use crate::state::{Author, Case, Customer, EntryState, GrantState, State};
@@ -317,14 +318,18 @@ impl Bank {
         snapshot: &[u8],
         past: EventHistory,
     ) -> Option<Self> {
-        let is_format_3 = snapshot.starts_with(SNAPSHOT_3);
-        let mut state: State = match snapshot.strip_prefix(snapshot_prefix(is_format_3)) {
-            Some(rest) => codec::decode(rest, usize::MAX)
-                .map(|(holds, state)| State { holds, ..state })
-                .ok()?,
+        let prefixed = (2..=FORMAT).find_map(|format| {
+            Some((format, snapshot.strip_prefix(snapshot_prefix(format).as_bytes())?))
+        });
+        let state: State = match prefixed {
+            Some((format, rest)) => {
+                let (holds, state) = codec::decode(rest, usize::MAX).ok()?;
+                let mut state = State { holds, ..state };
+                state.holds.format = format;
+                state
+            }
             None => codec::decode(snapshot, usize::MAX).ok()?,
         };
-        state.holds.is_format_3 = is_format_3;
         network.bank(state.bank)?;
         if !state.has_recovered_checkpoints() {
             return None;
@@ -350,18 +355,15 @@ impl Image {
     }
 }
 
-const SNAPSHOT_2: &[u8] = b"hundi journal format 2";
-const SNAPSHOT_3: &[u8] = b"hundi journal format 3";
-
 /// Older releases cannot decode a later format's prefix, so they cannot skip its activation.
-fn snapshot_prefix(is_format_3: bool) -> &'static [u8] {
-    if is_format_3 { SNAPSHOT_3 } else { SNAPSHOT_2 }
+fn snapshot_prefix(format: u16) -> alloc::string::String {
+    alloc::format!("hundi journal format {format}")
 }
 
 fn encode_state(state: &State, bytes: &mut Vec<u8>) {
     // Writing to memory does not fail.
     if state.holds.since.is_some() {
-        bytes.extend(snapshot_prefix(state.holds.is_format_3));
+        bytes.extend(snapshot_prefix(state.holds.format).bytes());
         drop(borsh::to_writer(&mut *bytes, &state.holds));
     }
     drop(borsh::to_writer(bytes, state));

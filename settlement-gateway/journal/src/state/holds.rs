@@ -15,9 +15,9 @@ use borsh::{BorshDeserialize, BorshSerialize};
 pub(crate) struct Holds {
     /// Number of the event that activated format 2.
     pub(crate) since: Option<u64>,
-    /// Stored as the snapshot's prefix.
+    /// The active format, or 0 before any activation. Stored in the snapshot's prefix.
     #[borsh(skip)]
-    pub(crate) is_format_3: bool,
+    pub(crate) format: u16,
     last_projected: u64,
     pub(crate) open: BTreeMap<EscrowId, Hold>,
     pub(crate) due: BTreeSet<(u64, EscrowId)>,
@@ -49,7 +49,7 @@ impl State {
             return Err(ApplyError::Format(version));
         }
         self.holds.since.get_or_insert(event);
-        self.holds.is_format_3 |= version == 3;
+        self.holds.format = self.holds.format.max(version);
         let pots: Vec<EscrowId> = self.format1_pots().collect();
         pots.into_iter().for_each(|pot| self.forget_if_empty(pot));
         Ok(())
@@ -105,7 +105,7 @@ impl State {
 impl Bank {
     /// The journal's active format.
     pub fn format(&self) -> u16 {
-        self.format_since().map_or(1, |_| if self.state.holds.is_format_3 { 3 } else { 2 })
+        self.state.holds.format.max(1)
     }
 
     /// Number of the event that activated format 2.

@@ -91,7 +91,7 @@ pub(crate) async fn redeem(
     let stored = || app.with_db(move |db| KEYS.get(db, &key.0));
     if !is_enrolled && !is_sealing_taken && stored().await?.is_none() {
         check_may_enrol(app, &mandate).await?;
-        recovery_records::require_format_3(app).await?;
+        recovery_records::require_format(app, 3).await?;
         recovery_records::record(app, Fact::DelegateKey(marker)).await?;
     }
     if stored().await? != Some(marker) || is_sealing_taken && !is_enrolled {

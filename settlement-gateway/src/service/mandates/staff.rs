@@ -98,7 +98,7 @@ async fn set_category(call: Call, body: SetMerchantCategory) -> Result<MerchantC
     let mcc =
         given.map_err(|why| Problem::input(why).with_code("category"))?.and_then(Category::mcc);
     let (account, _) = manage::find_open(&call.app, &call.at).await?;
-    recovery_records::require_format_3(&call.app).await?;
+    recovery_records::require_format(&call.app, 3).await?;
     recovery_records::record(&call.app, Fact::Category { account, mcc }).await?;
     category(call).await
 }

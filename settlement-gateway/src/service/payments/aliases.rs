@@ -209,7 +209,7 @@ async fn claim_handle(
     terms: Terms,
     chosen: Option<&Handle>,
 ) -> Result<Claim, Problem> {
-    recovery_records::require_format_3(app).await?;
+    recovery_records::require_format(app, 3).await?;
     let owner = Some(terms.account);
     let text = match chosen {
         Some(handle) => {

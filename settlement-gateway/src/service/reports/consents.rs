@@ -168,7 +168,7 @@ async fn create(
         return Err(Problem::input(detail).with_code("bad-terms"));
     }
     // A gateway of format 2 would skip the withdrawal.
-    recovery_records::require_format_3(&app).await?;
+    recovery_records::require_format(&app, 3).await?;
     app.cache.check_lookup_rate(&me.key)?;
     let named = payees::resolve_payee(&app, &me, &body.with, &[]).await?;
     named.alias.iter().try_for_each(|it| single_use::require_reusable(it.terms()))?;

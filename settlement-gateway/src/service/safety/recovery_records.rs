@@ -286,10 +286,10 @@ pub(crate) async fn record_all(app: &Service, facts: Vec<Fact>) -> Result<(), Pr
     Ok(())
 }
 
-/// Fails until journal format 3 is active. Call it before creating state that a gateway of format 2
-/// would ignore, such as a spending policy.
-pub(crate) async fn require_format_3(app: &Service) -> Result<(), Problem> {
-    if app.bank.ask(|bank| bank.format() >= 3).await? {
+/// Fails until this journal format is active. Call it before creating state that older gateways
+/// would ignore or misread, such as a spending policy (3) or an order (4).
+pub(crate) async fn require_format(app: &Service, format: u16) -> Result<(), Problem> {
+    if app.bank.ask(move |bank| bank.format() >= format).await? {
         return Ok(());
     }
     let detail = "this feature is unavailable until the bank finishes its upgrade: try again later";

@@ -46,7 +46,7 @@ pub(super) async fn cancel(
     let is_funded = holds::find(app, sheet.escrow()).await?.is_some_and(|it| it.end.is_none());
     if is_funded && holds::bank_time(app).await? < sheet.until && !is_cancelled(app, &sheet).await?
     {
-        recovery_records::require_format_3(app).await?;
+        recovery_records::require_format(app, 3).await?;
         recovery_records::record(app, Fact::SheetCancelled { reference: sheet.reference }).await?;
     }
     sheet_response(app, sheet).await
