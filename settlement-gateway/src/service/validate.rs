@@ -1,12 +1,14 @@
-//! Input validation for names, notes and e-mail addresses.
+//! Input validation for names, notes, e-mail addresses and return URLs.
 
 use super::error::Problem;
 use crate::base::bounds::ACCOUNT_NAME_BYTES_MAX;
 use hundi_node::pasted::pasted;
+use std::net::IpAddr;
+use webauthn_rs::prelude::Url;
 
 /// Returns whether `letter` is a Unicode bidirectional control character.
 pub(crate) fn is_bidi_control(letter: char) -> bool {
-    matches!(letter, '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+    matches!(letter, '\u{061c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
 /// Trims and validates the name of a person or account.
@@ -32,6 +34,38 @@ pub(crate) fn line(text: &str, what: &str, bytes_max: usize) -> Result<String, P
         return Err(Problem::input(detail));
     }
     Ok(line.to_owned())
+}
+
+const RETURN_URL_BYTES_MAX: usize = 2_000;
+
+/// Validates a URL to which the hosted checkout sends the payer, and normalises it as a browser
+/// would. `field` names it in errors.
+pub(crate) fn return_url(text: &str, field: &str) -> Result<String, Problem> {
+    let invalid =
+        |rule: &str| Problem::input(format!("{field} must {rule}")).with_code("return-url");
+    // Browsers drop or rewrite these, so the URL would not lead where it appears to.
+    if text.contains(|it: char| {
+        it.is_whitespace() || it.is_control() || is_bidi_control(it) || it == '\\'
+    }) {
+        return Err(invalid(
+            "not contain spaces, backslashes or invisible characters: percent-encode them",
+        ));
+    }
+    let url = Url::parse(text)
+        .map_err(|_| invalid("be an absolute URL, such as https://shop.example/thanks"))?;
+    let host = url.host_str().unwrap_or_default();
+    let is_loopback = host == "localhost"
+        || host.trim_matches(['[', ']']).parse().is_ok_and(|it: IpAddr| it.is_loopback());
+    if url.scheme() != "https" && !(url.scheme() == "http" && is_loopback) {
+        return Err(invalid("use https, or http with localhost or a loopback address"));
+    }
+    if !url.username().is_empty() || url.password().is_some() {
+        return Err(invalid("not contain a user name or password"));
+    }
+    if url.as_str().len() > RETURN_URL_BYTES_MAX {
+        return Err(invalid(&format!("be at most {RETURN_URL_BYTES_MAX} bytes long")));
+    }
+    Ok(url.into())
 }
 
 const NOTES_BYTES_MAX: usize = 6_000;
