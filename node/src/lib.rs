@@ -33,5 +33,5 @@ pub use hundi_engine as engine;
 /// How people write and read money and time.
 pub use hundi_service::routes::named;
 pub use hundi_service::{duration, link, money, origin, pasted};
-/// The file container, likewise.
-pub use hundi_transports::container;
+/// The QR code series and the file container, likewise.
+pub use hundi_transports::{code, container};
