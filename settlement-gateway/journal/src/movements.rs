@@ -49,6 +49,17 @@ pub struct Period {
     pub movements: Vec<Movement>,
 }
 
+/// The net effect on one balance of a run of events that are all later than some time. With it, a
+/// query for a period up to that time does not read those events again.
+#[derive(Clone, Copy, Debug)]
+pub struct LaterEvents {
+    /// Unix seconds.
+    after: u64,
+    first: u64,
+    last: u64,
+    change: i128,
+}
+
 /// A point-in-time query of a customer's movements. It does not block the bank.
 #[derive(Debug)]
 pub struct Movements {
@@ -85,15 +96,36 @@ impl Bank {
 impl Movements {
     /// Returns the movements from `from` to `to` inclusive (Unix seconds).
     pub fn between(self, from: u64, to: u64) -> Period {
+        self.between_skipping(from, to, None).0
+    }
+
+    /// Like [`Self::between`], and also sums up the events after the period. `known` must come from
+    /// a query for the same customer and currency on the same journal.
+    pub fn between_skipping(
+        self,
+        from: u64,
+        to: u64,
+        known: Option<LaterEvents>,
+    ) -> (Period, LaterEvents) {
+        let last = self.past.last();
+        let known = known.filter(|it| it.after >= to && it.first <= it.last && it.last <= last);
+        let skipped = |number| known.filter(|it| (it.first..=it.last).contains(&number));
         let mut found: BTreeMap<u64, Event> = BTreeMap::new();
+        let mut later: BTreeMap<u64, i128> = known.iter().map(|it| (it.first, it.change)).collect();
+        // A clock that was set back can put an early time after later ones.
+        let mut first_later = 0;
         let mut keep = |event: Event| {
-            if event.at >= from {
-                found.insert(event.number, event);
+            if event.at <= to {
+                first_later = first_later.max(event.number + 1);
+                found.extend((event.at >= from).then_some((event.number, event)));
+            } else if skipped(event.number).is_none() {
+                later.insert(event.number, event.transactions.iter().map(|it| self.change(it)).sum());
             }
         };
         let mut before = Some(u64::MAX);
         let topic = Topic::Customer(self.customer);
         while let Some(number) = before {
+            let number = skipped(number).map_or(number, |it| it.first);
             let events = self.past.about(&self.network, &topic, number, READ_AT_ONCE);
             // Pages are newest first, so stop at the first event before `from`.
             before = events.last().filter(|event| event.at >= from).map(|event| event.number);
@@ -126,24 +158,30 @@ impl Movements {
         // A refund that is credited to a loan account is indexed only under the refund entry.
         let refunds: Vec<Topic> = entries.iter().flat_map(&mut about).collect();
         refunds.iter().for_each(|refund| drop(about(refund)));
+        let change = later.range(first_later..).map(|(_, change)| change).sum();
+        (self.period(&found, later), LaterEvents { after: to, first: first_later, last, change })
+    }
+
+    /// Works back from the current balance through the period's events and the changes of later ones.
+    fn period(&self, found: &BTreeMap<u64, Event>, mut later: BTreeMap<u64, i128>) -> Period {
         let (mut balance, mut closing, mut movements) = (self.total, None, Vec::new());
         for event in found.values().rev() {
+            balance -= later.split_off(&event.number).values().sum::<i128>();
             for transaction in event.transactions.iter().rev() {
                 let change = self.change(transaction);
                 if change == 0 {
                     continue;
                 }
-                if event.at <= to {
-                    closing.get_or_insert(balance);
+closing.get_or_insert(balance);
                     let (event, at, key) = (event.number, event.at, transaction.key());
                     let other = self.other(transaction, change);
                     let (entry, is_refund) = self.moved_by(&key);
                     let of = Movement { event, at, key, entry, is_refund, change, balance, other };
                     movements.push(of);
-                }
                 balance -= change;
             }
         }
+        balance -= later.values().sum::<i128>();
         movements.reverse();
         Period { opening: balance, closing: closing.unwrap_or(balance), movements }
     }

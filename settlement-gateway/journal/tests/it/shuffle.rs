@@ -91,6 +91,12 @@ impl Run {
                 (early.opening, early.closing, late.closing),
                 (0, late.opening, all.closing)
             );
+            let mut known = None;
+            for to in [START + 2 * DAY, START + DAY, START + DAY, START, START + DAY] {
+                let (period, later) = self.bank.movements(customer(n), inr()).between_skipping(0, to, known);
+                assert_eq!(period, moved(0, to));
+                known = Some(later);
+            }
             assert_eq!([early.movements, late.movements].concat(), all.movements);
         }
         let held = |n| self.bank.books().held(Account::Customer(customer(n)), inr()).minor();
