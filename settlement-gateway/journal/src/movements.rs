@@ -119,7 +119,10 @@ impl Movements {
                 first_later = first_later.max(event.number + 1);
                 found.extend((event.at >= from).then_some((event.number, event)));
             } else if skipped(event.number).is_none() {
-                later.insert(event.number, event.transactions.iter().map(|it| self.change(it)).sum());
+                later.insert(
+                    event.number,
+                    event.transactions.iter().map(|it| self.change(it)).sum(),
+                );
             }
         };
         let mut before = Some(u64::MAX);
@@ -172,12 +175,12 @@ impl Movements {
                 if change == 0 {
                     continue;
                 }
-closing.get_or_insert(balance);
-                    let (event, at, key) = (event.number, event.at, transaction.key());
-                    let other = self.other(transaction, change);
-                    let (entry, is_refund) = self.moved_by(&key);
-                    let of = Movement { event, at, key, entry, is_refund, change, balance, other };
-                    movements.push(of);
+                closing.get_or_insert(balance);
+                let (event, at, key) = (event.number, event.at, transaction.key());
+                let other = self.other(transaction, change);
+                let (entry, is_refund) = self.moved_by(&key);
+                let of = Movement { event, at, key, entry, is_refund, change, balance, other };
+                movements.push(of);
                 balance -= change;
             }
         }

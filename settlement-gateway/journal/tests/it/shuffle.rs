@@ -93,7 +93,8 @@ impl Run {
             );
             let mut known = None;
             for to in [START + 2 * DAY, START + DAY, START + DAY, START, START + DAY] {
-                let (period, later) = self.bank.movements(customer(n), inr()).between_skipping(0, to, known);
+                let (period, later) =
+                    self.bank.movements(customer(n), inr()).between_skipping(0, to, known);
                 assert_eq!(period, moved(0, to));
                 known = Some(later);
             }
