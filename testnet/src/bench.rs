@@ -20,6 +20,7 @@ mod facts;
 pub mod figures;
 pub mod group;
 pub mod growth;
+pub mod http;
 pub mod measure;
 pub mod phone;
 pub mod plot;

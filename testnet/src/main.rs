@@ -151,6 +151,8 @@ enum Bench {
     Settle(SettleArgs),
     /// Measure payment throughput of the customer API.
     Counter(bench::counter::CounterArgs),
+    /// Compare payment throughput with another gateway, and with followers.
+    Http(bench::http::HttpArgs),
     /// Compare gateway costs at 100,000 and 1,000,000 customers.
     ///
     /// Measures requests, idle load and a backup. Each bank has as many ended holds as customers.
@@ -263,6 +265,7 @@ fn main() -> ExitCode {
             finish_bench(bench::settle::run(&args), &args.output)
         }
         Command::Bench { bench: Bench::Crowd(args) } => finish(args.json, bench::crowd::run(&args)),
+        Command::Bench { bench: Bench::Http(args) } => finish(args.json, bench::http::run(&args)),
         Command::Bench { bench: Bench::Scale(args) } => finish(args.json, bench::scale::run(&args)),
         Command::Bench { bench: Bench::Counter(args) } => {
             finish(args.json, bench::counter::run(&args))

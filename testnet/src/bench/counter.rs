@@ -116,9 +116,13 @@ pub(super) fn hundredths(number: u64) -> Value {
 
 /// A gateway with an address for people.
 pub(super) fn open(dir: &Path, home: &Path) -> Result<(Process, SocketAddr)> {
-    let binaries = Binaries::find()?;
+    open_with(&Binaries::find()?.gateway, dir, home)
+}
+
+/// Like [`open`], with the given gateway binary.
+pub(super) fn open_with(binary: &Path, dir: &Path, home: &Path) -> Result<(Process, SocketAddr)> {
     let init = ["init", "--network", "counter", "--bank", "1", "--name", "Bank"];
-    let _made: Value = run_json(&binaries.gateway, home, &init)?;
+    let _made: Value = run_json(binary, home, &init)?;
     // Nobody opens the page here.
     let page = dir.join("page");
     std::fs::create_dir(&page)?;
@@ -128,17 +132,16 @@ pub(super) fn open(dir: &Path, home: &Path) -> Result<(Process, SocketAddr)> {
     let settings = home.join("gateway.toml");
     let before = std::fs::read_to_string(&settings)?;
     std::fs::write(&settings, format!("{before}\npeople_page = {page:?}\n"))?;
-    start(dir, home)
+    start(binary, dir, home)
 }
 
 /// Starts the gateway that [`open`] has set up.
-pub(super) fn start(dir: &Path, home: &Path) -> Result<(Process, SocketAddr)> {
-    let binaries = Binaries::find()?;
+pub(super) fn start(binary: &Path, dir: &Path, home: &Path) -> Result<(Process, SocketAddr)> {
     let people = TcpListener::bind("127.0.0.1:0")?.local_addr()?;
     let at = people.to_string();
     let args = ["--listen", "127.0.0.1:0", "--no-mdns", "--reach", "none", "--people", &at];
     let args = args.map(str::to_owned);
-    let gateway = Process::start(&binaries.gateway, home, &dir.join("bank.log"), &args)?;
+    let gateway = Process::start(binary, home, &dir.join("bank.log"), &args)?;
     Ok((gateway, people))
 }
 

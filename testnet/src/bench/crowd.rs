@@ -3,7 +3,9 @@
 
 mod phones;
 
-use super::counter::{Connection, Login, hundredths, open, pay, person, thousandths, welcome};
+use super::counter::{
+    Connection, Login, Part, hundredths, open, pay, person, thousandths, welcome,
+};
 use crate::town::expect::Expectations;
 use crate::town::process::{Process, check_interrupted};
 use crate::town::progress::Progress;
@@ -120,6 +122,44 @@ fn following(address: SocketAddr, token: &str, after: &str) -> Result<Request> {
     Ok(request)
 }
 
+/// Runs `pay` while each customer follows their account. Also returns the number of payment events
+/// received, after waiting for two per payment.
+pub(super) fn with_followers(
+    runtime: &Runtime,
+    people: SocketAddr,
+    logins: &[Login],
+    pay: impl FnOnce() -> Result<Part>,
+) -> Result<(Part, u64)> {
+    let (heard, mut all) = (Arc::new(AtomicU64::new(0)), JoinSet::new());
+    for login in logins {
+        let request = following(people, &login.token, "now")?;
+        let (socket, _) = runtime.block_on(tokio_tungstenite::connect_async_with_config(
+            request,
+            small(),
+            true,
+        ))?;
+        let heard = Arc::clone(&heard);
+        let hears = socket.for_each(move |message| {
+            heard.fetch_add(
+                message.is_ok_and(|it| it.to_text().is_ok_and(|it| it.contains(PAID))).into(),
+                Ordering::Relaxed,
+            );
+            std::future::ready(())
+        });
+        all.spawn_on(hears, runtime.handle());
+    }
+    let (followed, paid) = (pay()?, Instant::now());
+    let due = 2 * followed.count;
+    while heard.load(Ordering::Relaxed) < due {
+        ensure!(all.try_join_next().is_none(), "a follower was cut off");
+        ensure!(paid.elapsed() < PATIENCE, "followers wait in vain");
+        crate::town::process::pause()?;
+        thread::sleep(Duration::from_millis(20));
+    }
+    runtime.block_on(all.shutdown());
+    Ok((followed, heard.load(Ordering::Relaxed)))
+}
+
 impl Bench {
     fn note(&mut self, name: &str, value: impl Into<Value>) {
         self.facts.insert(name.to_owned(), value.into());
@@ -229,34 +269,11 @@ impl Bench {
     /// Everybody who pays follows the own account, so each payment is told twice.
     fn followers(&mut self, count: usize) -> Result<()> {
         let pay = |part| pay(&self.gateway, self.people, &self.logins[..count], self.lasts, part);
-        let (before, heard, mut all) =
-            (pay("before")?, Arc::new(AtomicU64::new(0)), JoinSet::new());
-        for login in &self.logins[..count] {
-            let request = following(self.people, &login.token, "now")?;
-            let (socket, _) = self
-                .runtime
-                .block_on(tokio_tungstenite::connect_async_with_config(request, small(), true))?;
-            let heard = Arc::clone(&heard);
-            let hears = socket.for_each(move |message| {
-                heard.fetch_add(
-                    message.is_ok_and(|it| it.to_text().is_ok_and(|it| it.contains(PAID))).into(),
-                    Ordering::Relaxed,
-                );
-                std::future::ready(())
-            });
-            all.spawn_on(hears, self.runtime.handle());
-        }
-        let (followed, paid) = (pay("followed")?, Instant::now());
-        let due = 2 * followed.count;
-        while heard.load(Ordering::Relaxed) < due {
-            ensure!(all.try_join_next().is_none(), "a follower was cut off");
-            ensure!(paid.elapsed() < PATIENCE, "followers wait in vain");
-            crate::town::process::pause()?;
-            thread::sleep(Duration::from_millis(20));
-        }
-        self.runtime.block_on(all.shutdown());
+        let before = pay("before")?;
+        let (followed, received) =
+            with_followers(&self.runtime, self.people, &self.logins[..count], || pay("followed"))?;
         let without = (before.per_s + pay("after")?.per_s) / 2;
-        self.expectations.equal("events_heard", &due, &heard.load(Ordering::Relaxed));
+        self.expectations.equal("events_heard", &(2 * followed.count), &received);
         self.note("followers", count);
         self.note("per_s_alone", without);
         self.note("per_s_followed", followed.per_s);

@@ -6,6 +6,7 @@ mod usage;
 
 use super::counter::{self, Connection, Login, hundredths};
 use crate::town::expect::Expectations;
+use crate::town::paths::Binaries;
 use crate::town::process::{Process, check_interrupted};
 use crate::town::progress::Progress;
 use crate::town::report::Report;
@@ -115,7 +116,8 @@ impl Bank {
         progress.say(&format!("seeding {customers} customers and ended holds"));
         seed::fill(&home, customers)?;
         progress.say("starting their gateway");
-        let ((gateway, people), mut logins) = (counter::start(dir.path(), &home)?, Vec::new());
+        let ((gateway, people), mut logins) =
+            (counter::start(&Binaries::find()?.gateway, dir.path(), &home)?, Vec::new());
         let staff = gateway.client().patient();
         counter::welcome(
             &staff,

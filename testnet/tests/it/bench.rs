@@ -121,3 +121,13 @@ fn two_banks_of_different_sizes_are_compared() {
     // The ratios depend on the machine. The bench itself checks the answers.
     assert_eq!(report["expectations"].as_array().map(Vec::len), Some(5), "{report}");
 }
+
+#[test]
+#[ignore = "long: a bench"]
+fn two_gateways_are_compared_and_followers_receive_every_event() {
+    let args = "bench http --json --customers 20 --rounds 1 --seconds 1";
+    let output = Command::new(PROGRAM).args(args.split(' ')).output().unwrap();
+    let progress = String::from_utf8_lossy(&output.stderr);
+    let report: Value = serde_json::from_slice(&output.stdout).expect(&progress);
+    assert_eq!(report["ok"], true, "{report}");
+}
