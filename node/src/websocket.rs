@@ -9,6 +9,8 @@ use tokio::time::timeout;
 
 /// Read at a time. Most clients say little, and each has its own buffer.
 const READ_BYTES_MAX: usize = 2048;
+/// Unflushed messages share one system call up to this size.
+const BATCH_BYTES_MAX: usize = 8192;
 /// Room in the write buffer beside one message, for frame headers and pongs.
 const CONTROL_BYTES: usize = 4096;
 /// How long a client gets to take a Close frame.
@@ -25,19 +27,20 @@ pub struct Limits {
 
 /// Upgrades the connection, runs `serve` on it, and closes it.
 ///
-/// The write buffer holds one message. A client that pings without reading fills it; from then on only its latest ping is answered,
+/// The write buffer holds little more than one message. A client that pings without reading fills it; from then on only its latest ping is answered,
 /// and a message that does not fit fails.
 pub fn accept(
     upgrade: WebSocketUpgrade,
     limits: Limits,
     serve: impl for<'a> FnOnce(&'a mut WebSocket) -> BoxFuture<'a, ()> + Send + 'static,
 ) -> Response {
+    let batch_bytes = (limits.outgoing_bytes_max / 8).min(BATCH_BYTES_MAX);
     upgrade
         .max_message_size(limits.incoming_bytes_max)
         .max_frame_size(limits.incoming_bytes_max)
         .read_buffer_size(limits.incoming_bytes_max.min(READ_BYTES_MAX))
-        .write_buffer_size(0)
-        .max_write_buffer_size(limits.outgoing_bytes_max + CONTROL_BYTES)
+        .write_buffer_size(batch_bytes)
+        .max_write_buffer_size(batch_bytes + limits.outgoing_bytes_max + CONTROL_BYTES)
         .on_upgrade(|mut socket| async move {
             serve(&mut socket).await;
             // This also sends the reply to a client's Close.

@@ -112,11 +112,10 @@ impl EventFilter {
 
     /// Returns the event if it matches the filter, without the accounts and postings that the
     /// reader should not see.
-    fn apply(&self, event: &Event) -> Option<Event> {
+    fn apply(&self, mut event: Event) -> Option<Event> {
         if self.id.as_ref().is_some_and(|id| *id != event.id) && event.kind != RESTORED {
             return None;
         }
-        let mut event = event.clone();
         if !self.postings {
             event.postings = Vec::new();
         }
@@ -239,7 +238,7 @@ struct PageBuilder {
 }
 
 impl PageBuilder {
-    fn add(&mut self, event: Option<&Event>) {
+    fn add(&mut self, event: Option<Event>) {
         self.events.extend(event.and_then(|it| self.filter.apply(it)));
     }
 
@@ -254,7 +253,7 @@ impl PageBuilder {
         }) {
             let stored = feed::page_after(db, account.as_ref(), self.from.sequence)?;
             self.truncate_at(stored.get(DB_PAGE_ROWS - 1).map(Cursor::from_event));
-            stored.iter().for_each(|event| self.add(Some(event)));
+            stored.into_iter().for_each(|event| self.add(Some(event)));
         }
         Ok(())
     }
@@ -263,7 +262,7 @@ impl PageBuilder {
         let found = books.past.since(&books.network, topic, self.from.journal_number(), self.limit);
         self.truncate_at(found.get(self.limit - 1).map(Cursor::from_journal_event));
         for event in &found {
-            self.add(books.feed_event(event, false).as_ref());
+            self.add(books.feed_event(event, false));
         }
     }
 
@@ -277,7 +276,7 @@ impl PageBuilder {
             return Ok(());
         }
         journal.read(first, &mut |event| {
-            self.add(books.feed_event(&event, self.filter.postings).as_ref());
+            self.add(books.feed_event(&event, self.filter.postings));
             if self.events.len() - before >= self.limit || event.number - first >= SCANNED_MAX {
                 self.truncate_at(Some(Cursor::from_journal_event(&event)));
             }

@@ -12,7 +12,7 @@ use crate::service::accounts::trial_balance::saturating_i64;
 use crate::service::error::Problem;
 use crate::service::posting::lookup;
 use crate::service::reports::statements;
-use hundi_journal::account::CustomerId;
+use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::event::{Change, Event as JournalEvent};
 use hundi_journal::hold::EscrowId;
 use hundi_journal::input::{Operation, OperationKind, is_part};
@@ -87,6 +87,13 @@ impl JournalSnapshot {
     /// through the ledger's index. The caller stores these in the database, so that each account's
     /// feed is complete.
     pub(super) fn unindexed_events(&self, event: &JournalEvent) -> Vec<(CustomerId, Event)> {
+        let mut postings = event.transactions.iter().flat_map(Transaction::postings);
+        if matches!(event.change, Change::Operated { .. })
+            && postings.all(|it| matches!(it.account, Account::Customer(_)))
+        {
+            // The common case: a transfer is indexed under both accounts.
+            return Vec::new();
+        }
         let Some((.., devices)) = self.classify(event) else { return Vec::new() };
         let mut accounts = self.accounts(event, &devices);
         accounts

@@ -3,7 +3,7 @@
 //! A subscriber whose buffer overflows reads the feed directly until it has caught up.
 
 use super::cursor::{Cursor, StartPosition};
-use super::{EVENTS_MAX, EventFilter, head, read};
+use super::{EventFilter, head, read};
 use crate::dto::events::Event;
 use crate::service::Service;
 use crate::service::error::Problem;
@@ -18,6 +18,11 @@ use tokio_util::sync::CancellationToken;
 
 /// Minimum pause between broadcasts, so that events are delivered in batches.
 const PAUSE: Duration = Duration::from_millis(100);
+/// Waking a subscriber costs far more than one event, so the pause grows with the number of
+/// subscribers that the last broadcast woke, up to [`POLL_INTERVAL`].
+const PAUSE_PER_WAKEUP: Duration = Duration::from_micros(750);
+/// Maximum number of events per broadcast.
+const BROADCAST_EVENTS_MAX: usize = 20_000;
 /// Polling interval for events written by other gateway instances, which cannot wake this process.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum number of buffered events per subscriber.
@@ -63,13 +68,15 @@ impl Inbox {
         self.wakeup.notify_one();
     }
 
-    fn put(&self, event: &Arc<Event>) {
+    /// Buffers an event. Returns whether the buffer was empty, so that the subscriber must be woken.
+    fn put(&self, event: &Arc<Event>) -> bool {
         let mut waiting = locked(&self.buffer);
+        let was_empty = waiting.as_ref().is_some_and(Vec::is_empty);
         match &mut *waiting {
             Some(events) if events.len() < BUFFERED_MAX => events.push(Arc::clone(event)),
             full => *full = None,
         }
-        self.wakeup.notify_one();
+        was_empty
     }
 }
 
@@ -78,29 +85,32 @@ pub(crate) async fn run(app: Arc<Service>) {
     let subscribers = &app.feed.subscribers;
     let _stops = subscribers.stopped.clone().drop_guard();
     loop {
-        match broadcast_page(&app).await {
-            Ok(true) => continue,
-            Ok(false) => {}
-            Err(error) => tracing::debug!(?error, "failed to broadcast events; will retry"),
-        }
-        sleep(PAUSE).await;
+        let pause = broadcast_page(&app).await.unwrap_or_else(|error| {
+            tracing::debug!(?error, "failed to broadcast events; will retry");
+            Some(PAUSE)
+        });
+        let Some(pause) = pause else { continue };
+        sleep(pause).await;
         let _or_not = timeout(POLL_INTERVAL, app.monitor.new_events.notified()).await;
     }
 }
 
-/// Broadcasts the next page of events. Returns whether to run again immediately.
-async fn broadcast_page(app: &Service) -> Result<bool, Problem> {
+/// Broadcasts the next page of events. Returns the pause before the next one, unless that is due.
+async fn broadcast_page(app: &Service) -> Result<Option<Duration>, Problem> {
     let all = &app.feed.subscribers.registry;
-    let Some(from) = locked(all).broadcast_cursor else { return Ok(false) };
+    let Some(from) = locked(all).broadcast_cursor else { return Ok(Some(PAUSE)) };
     let filter =
         EventFilter { postings: locked(all).inboxes.contains_key(&None), ..EventFilter::default() };
-    let (had_bank, part) =
-        (filter.postings, read(app, filter, StartPosition::Cursor(from), EVENTS_MAX).await?);
+    let (had_bank, part) = (
+        filter.postings,
+        read(app, filter, StartPosition::Cursor(from), BROADCAST_EVENTS_MAX).await?,
+    );
     let mut all = locked(all);
     if all.broadcast_cursor != Some(from) || all.inboxes.contains_key(&None) != had_bank {
-        return Ok(true);
+        return Ok(None);
     }
     all.broadcast_cursor = Some(part.next);
+    let mut woken = Vec::new();
     for event in part.events.into_iter().map(Arc::new) {
         if event.kind == super::RESTORED {
             // A restore from backup may have invalidated subscribers' cursors. Drop their buffers,
@@ -110,12 +120,12 @@ async fn broadcast_page(app: &Service) -> Result<bool, Problem> {
         }
         let recipients =
             event.accounts.iter().filter_map(|it| it.parse().ok()).map(Some).chain([None]);
-        recipients
-            .filter_map(|it| all.inboxes.get(&it))
-            .flatten()
-            .for_each(|inbox| inbox.put(&event));
+        let inboxes = recipients.filter_map(|it| all.inboxes.get(&it)).flatten();
+        woken.extend(inboxes.filter(|inbox| inbox.put(&event)));
     }
-    Ok(part.more)
+    woken.iter().for_each(|inbox| inbox.wakeup.notify_one());
+    let pause = PAUSE_PER_WAKEUP * u32::try_from(woken.len()).unwrap_or(u32::MAX);
+    Ok((!part.more).then_some(pause.clamp(PAUSE, POLL_INTERVAL)))
 }
 
 /// One live subscription to the feed. Dropping it unsubscribes.
@@ -196,7 +206,7 @@ impl Subscriber {
             if matches!(self.after, StartPosition::Cursor(after) if after.sequence < event.sequence)
             {
                 self.after = StartPosition::Cursor(Cursor::from_event(&event));
-                events.extend(self.filter.apply(&event));
+                events.extend(self.filter.apply(Arc::unwrap_or_clone(event)));
             }
         }
         events
