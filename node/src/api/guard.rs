@@ -29,7 +29,11 @@ pub fn bearer(headers: &HeaderMap) -> Option<&str> {
 
 /// Says with every refusal for want of a token what is wanted.
 pub async fn challenge(request: Request, next: Next) -> Response {
-    let mut response = next.run(request).await;
+    add_challenge(next.run(request).await)
+}
+
+/// Adds `WWW-Authenticate: Bearer` to a 401 response.
+pub fn add_challenge(mut response: Response) -> Response {
     if response.status() == StatusCode::UNAUTHORIZED {
         let wanted = HeaderValue::from_static("Bearer");
         response.headers_mut().entry(header::WWW_AUTHENTICATE).or_insert(wanted);
@@ -41,7 +45,21 @@ pub async fn challenge(request: Request, next: Next) -> Response {
 /// client's next request on it fails. What breaks off in the middle is no request, however long it is, and whoever sends
 /// too slowly gives its place to others.
 pub async fn read_whole(request: Request, next: Next) -> Response {
+    with_whole_body(request, |request| next.run(request)).await
+}
+
+/// [`read_whole`] for use inside another middleware.
+pub async fn with_whole_body<F: Future<Output = Response>>(
+    request: Request,
+    run: impl FnOnce(Request) -> F,
+) -> Response {
     let (head, body) = request.into_parts();
+    if body.size_hint().upper().is_some_and(|bytes| bytes < SMALL_BYTES as u64) {
+        return match part_in_time(&mut body.into_data_stream().fuse()).await {
+            Ok(whole) => run(Request::from_parts(head, whole.into())).await,
+            Err(refused) => refused.into_response(),
+        };
+    }
     // One that does not say how long it is may be small.
     let is_large = body.size_hint().lower() > SMALL_BYTES as u64;
     let (broken, why) = oneshot::channel();
@@ -50,7 +68,7 @@ pub async fn read_whole(request: Request, next: Next) -> Response {
         if !is_large {
             parts.as_mut().peek().await;
         }
-        next.run(Request::from_parts(head, Body::from_stream(parts))).await
+        run(Request::from_parts(head, Body::from_stream(parts))).await
     };
     tokio::select! {
         response = answering => response,
@@ -65,18 +83,22 @@ fn in_time(
 ) -> impl Stream<Item = Result<Bytes, Infallible>> {
     let parts = (body.into_data_stream().fuse(), broken);
     stream::unfold(parts, |(mut body, broken)| async move {
-        let refused = match timeout(PART_TIME_MAX, part(&mut body)).await {
-            Ok(Ok(part)) => return (!part.is_empty()).then_some((Ok(part), (body, broken))),
-            Ok(Err(_)) => ApiError::input("the request body is incomplete: send the request again"),
-            Err(_) => {
-                let detail = "the request did not arrive in time: send it again";
-                ApiError::new(StatusCode::REQUEST_TIMEOUT, detail)
+        match part_in_time(&mut body).await {
+            Ok(part) => (!part.is_empty()).then_some((Ok(part), (body, broken))),
+            Err(refused) => {
+                drop(broken.send(refused));
+                pending().await
             }
-        };
-        // Whoever waits for the rest is gone with the request.
-        drop(broken.send(refused));
-        pending().await
+        }
     })
+}
+
+async fn part_in_time(body: &mut Fuse<BodyDataStream>) -> Result<Bytes, ApiError> {
+    let Ok(part) = timeout(PART_TIME_MAX, part(body)).await else {
+        let detail = "the request did not arrive in time: send it again";
+        return Err(ApiError::new(StatusCode::REQUEST_TIMEOUT, detail));
+    };
+    part.map_err(|_| ApiError::input("the request body is incomplete: send the request again"))
 }
 
 /// The next [`SMALL_BYTES`] of a body, or what is left of it.

@@ -184,6 +184,8 @@ struct BankThread {
 struct Group {
     requests: Vec<Request>,
     items: usize,
+    /// Whether the journal was found writable. The check is a system call, so it runs once per group.
+    is_writable: bool,
 }
 
 impl Group {
@@ -455,8 +457,12 @@ impl BankThread {
         match &request {
             // While the disk is full, drop write requests; their callers get a retryable error.
             // Queries are still served.
-            Request::Handle { .. } if !self.monitor.writes.is_journal_writable() => return,
             Request::Handle { steps, .. } => {
+                group.is_writable = group.is_writable || self.monitor.writes.is_journal_writable();
+                if !group.is_writable {
+                    return;
+                }
+
                 self.idle = false;
                 group.items += steps.iter().map(Step::items).sum::<usize>();
             }

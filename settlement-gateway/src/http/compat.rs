@@ -7,13 +7,13 @@ mod fastapi;
 mod json;
 mod payapp;
 
-use super::middleware::{BODY_BYTES_MAX, record_metrics, reject_if_store_stalled, track_in_flight};
+use super::middleware::{admit, measured, reject_if_store_stalled};
 use crate::config::compat::CompatApi;
 use crate::service::Service;
 use axum::Router;
-use axum::extract::{DefaultBodyLimit, Request};
+use axum::extract::{Request, State};
 use axum::middleware::{self, Next};
-use hundi_node::api::guard;
+use axum::response::Response;
 use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
 use tower::ServiceExt;
@@ -25,12 +25,13 @@ pub(crate) fn router(system: CompatApi, app: &Arc<Service>) -> Router {
         CompatApi::Payapp => (payapp::routes(), fastapi::with_middleware),
     };
     let routes = routes
-        .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
         .layer(middleware::from_fn_with_state(Arc::clone(&app.monitor), reject_if_store_stalled))
-        .layer(middleware::from_fn_with_state(Arc::clone(app), track_in_flight))
-        .layer(middleware::from_fn(guard::read_whole))
-        .layer(middleware::from_fn_with_state(Arc::clone(&app.monitor), record_metrics));
+        .layer(middleware::from_fn_with_state(Arc::clone(app), serve));
     outermost_layer(routes.with_state(Arc::clone(app)))
+}
+
+async fn serve(State(app): State<Arc<Service>>, request: Request, next: Next) -> Response {
+    measured(&app.monitor, request, |request| admit(&app, request, next)).await
 }
 
 /// Delays requests until the gateway has finished starting, which is signalled by cancelling the

@@ -78,9 +78,12 @@ impl From<BytesRejection> for Problem {
 
 /// Reads the raw request body, after checking that its `Content-Type` is JSON.
 pub(crate) async fn read_json_body(request: Request) -> Result<RawBody, Problem> {
-    let (head, body) = request.into_parts();
-    // Axum does not expose its content type check, so run the `Json` extractor on a dummy body.
-    let probe = Request::from_parts(head.clone(), "null".into());
-    let Json(()) = Json::from_request(probe, &()).await?;
-    Ok(Bytes::from_request(Request::from_parts(head, body), &()).await?)
+    let kind = request.headers().get(header::CONTENT_TYPE);
+    if kind.is_none_or(|it| it != "application/json") {
+        // Axum does not expose its content type check, so run the `Json` extractor on a dummy body.
+        let mut probe = Request::new("null".into());
+        probe.headers_mut().extend(kind.map(|it| (header::CONTENT_TYPE, it.clone())));
+        let Json(()) = Json::from_request(probe, &()).await?;
+    }
+    Ok(Bytes::from_request(request, &()).await?)
 }

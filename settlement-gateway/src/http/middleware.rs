@@ -4,10 +4,11 @@ use crate::base::drain;
 use crate::service::Service;
 use crate::service::error::Problem;
 use crate::telemetry::health::Monitor;
-use axum::extract::{MatchedPath, Request, State};
+use axum::extract::{DefaultBodyLimit, MatchedPath, Request, State};
 use axum::middleware::Next;
 use axum::response::IntoResponse;
 use axum::response::Response;
+use hundi_node::api::guard;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -15,30 +16,30 @@ use std::time::Instant;
 /// authenticators use long credential IDs.
 pub(crate) const BODY_BYTES_MAX: usize = 16 * 1024;
 
-/// Records the status and latency of each request in the metrics.
-pub(crate) async fn record_metrics(
-    State(monitor): State<Arc<Monitor>>,
+/// Reads the request's body, runs `respond`, and records the status and latency in the metrics.
+///
+/// This is not a layer of its own, because each axum layer clones all layers below it per request.
+pub(crate) async fn measured<F: Future<Output = Response>>(
+    monitor: &Monitor,
     request: Request,
-    next: Next,
+    respond: impl FnOnce(Request) -> F,
 ) -> Response {
     let (since, route) = (Instant::now(), request.extensions().get::<MatchedPath>().cloned());
-    let response = next.run(request).await;
+    let response = guard::with_whole_body(request, respond).await;
     // Record the route pattern, because the actual path may identify a customer.
     let route = route.as_ref().map_or("none", MatchedPath::as_str);
     monitor.metrics.record_public_request(route, response.status().as_u16(), since.elapsed());
     response
 }
 
-/// Tracks in-flight requests for graceful shutdown, and responds with 503 once it has begun.
-pub(crate) async fn track_in_flight(
-    State(app): State<Arc<Service>>,
-    request: Request,
-    next: Next,
-) -> Response {
+/// Runs a request with the default body limit, and tracks it for graceful shutdown. Responds with
+/// 503 once shutdown has begun.
+pub(crate) async fn admit(app: &Service, mut request: Request, next: Next) -> Response {
     let Some(_inside) = drain::admit(&app.admission.in_flight) else {
         let detail = "the bank's server is restarting: try again in a minute";
         return Problem::unavailable(detail).into_response();
     };
+    DefaultBodyLimit::max(BODY_BYTES_MAX).apply(&mut request);
     next.run(request).await
 }
 
@@ -48,10 +49,16 @@ pub(crate) async fn reject_if_store_stalled(
     State(monitor): State<Arc<Monitor>>,
     request: Request,
     next: Next,
-) -> Response {
+) -> Result<Response, Problem> {
+    check_store(&monitor)?;
+    Ok(next.run(request).await)
+}
+
+/// The check of [`reject_if_store_stalled`].
+pub(crate) fn check_store(monitor: &Monitor) -> Result<(), Problem> {
     if monitor.is_commit_stalled() {
         let detail = "the bank's server is not responding: try again in a minute";
-        return Problem::unavailable(detail).with_code("away").into_response();
+        return Err(Problem::unavailable(detail).with_code("away"));
     }
-    next.run(request).await
+    Ok(())
 }

@@ -5,6 +5,7 @@
 
 mod account;
 mod android_app;
+mod cors;
 mod couriers;
 mod customer_api;
 mod group_board;
@@ -15,15 +16,15 @@ mod wallet_files;
 pub(crate) use group_board::purge_group_board;
 pub use wallet_files::{Page, PageError};
 
-use super::middleware::{BODY_BYTES_MAX, record_metrics, reject_if_store_stalled, track_in_flight};
+use super::middleware::{admit, measured, reject_if_store_stalled};
 use crate::service::Service;
 use crate::service::auth::passkeys::Passkeys;
 use crate::service::error::Problem;
 use axum::extract::ws::WebSocketUpgrade;
 use axum::extract::{DefaultBodyLimit, Request, State};
-use axum::http::{HeaderName, HeaderValue, StatusCode, header};
+use axum::http::{HeaderName, HeaderValue, Method, StatusCode, header};
 use axum::middleware::{self, Next};
-use axum::response::Response;
+use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use customer_api::logins;
@@ -45,6 +46,20 @@ const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; script-src 'self' 'wa
     img-src 'self' blob:; connect-src 'self' ws://*:4250; worker-src 'self'; manifest-src 'self'; \
     base-uri 'none'; form-action 'none'; frame-ancestors 'none'; \
     require-trusted-types-for 'script'; trusted-types hundi";
+
+/// Defaults for every response.
+const SECURITY_HEADERS: [(HeaderName, HeaderValue); 5] = [
+    (header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(CONTENT_SECURITY_POLICY)),
+    (header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff")),
+    (header::REFERRER_POLICY, HeaderValue::from_static("no-referrer")),
+    (header::CACHE_CONTROL, HeaderValue::from_static("no-cache")),
+    (
+        HeaderName::from_static("cross-origin-opener-policy"),
+        HeaderValue::from_static("same-origin"),
+    ),
+];
+const HSTS: (HeaderName, HeaderValue) =
+    (header::STRICT_TRANSPORT_SECURITY, HeaderValue::from_static("max-age=31536000"));
 
 /// Returns how many phones can connect in addition to the limited number that fully sync with the
 /// gateway's peer-to-peer node. The extra phones receive only the records that concern them.
@@ -137,37 +152,29 @@ pub(crate) fn router(public: Arc<PublicListener>) -> Router {
             let detail = "method not allowed for this resource: see docs/reference/customer-api.md";
             Problem::new(StatusCode::METHOD_NOT_ALLOWED, detail)
         })
-        .layer(middleware::from_fn(guard::challenge))
-        .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
-        .layer(middleware::from_fn_with_state(Arc::clone(&public.app), track_in_flight))
-        .layer(middleware::from_fn_with_state(Arc::clone(&public), rate_limit::cors))
-        .layer(middleware::from_fn_with_state(Arc::clone(&public), add_security_headers))
-        .layer(middleware::from_fn(guard::read_whole))
-        .layer(middleware::from_fn_with_state(Arc::clone(&public.app.monitor), record_metrics))
+        .layer(middleware::from_fn_with_state(Arc::clone(&public), serve))
         .with_state(public)
 }
 
-/// Adds browser security headers to every response, including HSTS if the origin uses HTTPS.
-async fn add_security_headers(
-    State(public): PublicState,
-    request: Request,
-    next: Next,
-) -> Response {
-    let mut response = next.run(request).await;
-    let headers: [(HeaderName, &str); 5] = [
-        (header::CONTENT_SECURITY_POLICY, CONTENT_SECURITY_POLICY),
-        (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
-        (header::REFERRER_POLICY, "no-referrer"),
-        (header::CACHE_CONTROL, "no-cache"),
-        (HeaderName::from_static("cross-origin-opener-policy"), "same-origin"),
-    ];
-    let only_tls = (header::STRICT_TRANSPORT_SECURITY, "max-age=31536000");
-    for (name, value) in
-        headers.into_iter().chain(public.origin.starts_with("https:").then_some(only_tls))
-    {
-        if let Ok(value) = HeaderValue::from_str(value) {
-            response.headers_mut().entry(name).or_insert(value);
+/// The middleware of every route: metrics, body limits, shutdown, CORS and security headers.
+async fn serve(State(public): PublicState, request: Request, next: Next) -> Response {
+    let (app, origin) = (&public.app, cors::allowed_origin(&public.app, &request));
+    let is_preflight = origin.is_some() && request.method() == Method::OPTIONS;
+    let respond = |request| async move {
+        if is_preflight {
+            StatusCode::NO_CONTENT.into_response()
+        } else {
+            admit(app, request, next).await
         }
+    };
+    let mut response = guard::add_challenge(measured(&app.monitor, request, respond).await);
+    let headers = response.headers_mut();
+    if let Some(origin) = origin {
+        cors::add_headers(headers, origin);
+    }
+    let hsts = public.origin.starts_with("https:").then_some(HSTS);
+    for (name, value) in SECURITY_HEADERS.into_iter().chain(hsts) {
+        headers.entry(name).or_insert(value);
     }
     response
 }

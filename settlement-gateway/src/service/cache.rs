@@ -14,7 +14,8 @@ use governor::middleware::NoOpMiddleware;
 use governor::state::keyed::DefaultKeyedStateStore;
 use governor::{Quota, RateLimiter};
 use hundi_journal::account::CustomerId;
-use std::collections::BTreeMap;
+use std::collections::HashMap;
+use std::hash::Hash;
 use std::num::NonZeroU32;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -46,10 +47,10 @@ type Limiter = RateLimiter<String, DefaultKeyedStateStore<String>, Clock, NoOpMi
 pub(crate) struct TtlCache<K, V> {
     clock: Clock,
     ttl: Duration,
-    entries: Mutex<BTreeMap<K, (Instant, V)>>,
+    entries: Mutex<HashMap<K, (Instant, V)>>,
 }
 
-impl<K: Ord, V: Clone> TtlCache<K, V> {
+impl<K: Eq + Hash, V: Clone> TtlCache<K, V> {
     fn new(fresh: Duration, clock: &Clock) -> Self {
         Self { clock: clock.clone(), ttl: fresh, entries: Mutex::default() }
     }
@@ -106,7 +107,7 @@ pub(crate) struct CustomerCache {
     updates: Limiter,
 }
 
-/// A token's hash as a byte array, so that it can be an ordered map key.
+/// A token's hash as a byte array.
 pub(crate) type TokenHash = [u8; 32];
 
 impl CustomerCache {

@@ -237,7 +237,8 @@ where
 fn json_response<A: Serialize>(
     work: impl Future<Output = Result<A, Problem>> + Send + 'static,
 ) -> ResponseFuture {
-    async { serde_json::to_vec(&work.await?).map_err(Problem::internal) }.boxed()
+    // An `async` block would store the future twice.
+    work.map(|answer| serde_json::to_vec(&answer?).map_err(Problem::internal)).boxed()
 }
 
 impl<By: Caller> Command<By> {

@@ -74,7 +74,7 @@ pub(super) fn router(public: &Arc<PublicListener>) -> Router<Arc<PublicListener>
         Arc::clone(&public.app.monitor),
         crate::http::middleware::reject_if_store_stalled,
     );
-    let all = open.merge(guarded).behind(|all| all.route_layer(stall_guard));
+    let all = open.behind(|all| all.route_layer(stall_guard)).merge(guarded);
     all.finish::<ProblemBody>("hundi customer API", API_DESCRIPTION)
         .merge(pages::routes("/counter", &pages::CUSTOMER_PORTAL))
 }
@@ -85,6 +85,7 @@ async fn authorise(
     mut request: Request,
     next: Next,
 ) -> Result<Response, Problem> {
+    crate::http::middleware::check_store(&public.app.monitor)?;
     let customer =
         customer_login::authenticate_token(&public.app, guard::bearer(request.headers())).await?;
     let route = dispatch::route(&request);

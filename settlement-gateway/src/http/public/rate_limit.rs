@@ -1,14 +1,11 @@
-//! Rate limiting and CORS for the customer API.
+//! Rate limiting for the customer API.
 
-use super::PublicState;
 use crate::base::clock::Clock;
 use crate::config::ApiClientPolicy;
 use crate::service::auth::api_keys::Route;
 use crate::service::error::Problem;
-use axum::extract::{Request, State};
-use axum::http::{HeaderName, HeaderValue, Method, StatusCode, header};
-use axum::middleware::Next;
-use axum::response::{IntoResponse, Response};
+use axum::http::{HeaderName, HeaderValue};
+use axum::response::Response;
 use governor::middleware::StateInformationMiddleware;
 use governor::state::keyed::DefaultKeyedStateStore;
 use governor::{Quota, RateLimiter};
@@ -107,30 +104,4 @@ impl RateLimits {
         }
         (nearest, Ok(()))
     }
-}
-
-/// Allows cross-origin requests (CORS) from the configured origins. Clients authenticate with a
-/// bearer token, so no cookies are involved.
-pub(super) async fn cors(State(public): PublicState, request: Request, next: Next) -> Response {
-    let named = &public.app.state.config.programs.origins;
-    let origin =
-        request.headers().get(header::ORIGIN).filter(|it| named.iter().any(|named| *it == named));
-    let Some(origin) = origin.cloned() else { return next.run(request).await };
-    let mut response = match *request.method() {
-        Method::OPTIONS => StatusCode::NO_CONTENT.into_response(),
-        _ => next.run(request).await,
-    };
-    let extra_headers = [
-        (header::ACCESS_CONTROL_ALLOW_HEADERS, "authorization, content-type, idempotency-key"),
-        (
-            header::ACCESS_CONTROL_EXPOSE_HEADERS,
-            "ratelimit-limit, ratelimit-remaining, ratelimit-reset, retry-after",
-        ),
-        (header::ACCESS_CONTROL_MAX_AGE, "600"),
-    ];
-    let headers = response.headers_mut();
-    headers.extend(extra_headers.map(|(name, value)| (name, HeaderValue::from_static(value))));
-    headers.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, origin);
-    headers.append(header::VARY, HeaderValue::from_static("origin"));
-    response
 }

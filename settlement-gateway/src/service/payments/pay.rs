@@ -89,7 +89,7 @@ pub(crate) async fn pay(
 ) -> Result<Payment, Problem> {
     let paid = submit_payment(app, me, key, body).await;
     if paid.is_err()
-        && let Some(before) = find_original(app, me, key, body).await?
+        && let Some(before) = Box::pin(find_original(app, me, key, body)).await?
     {
         return check_review_state(before, body);
     }
@@ -127,8 +127,10 @@ pub(crate) fn check_review_state(paid: Payment, asked: &Pay) -> Result<Payment, 
 }
 
 pub(crate) fn is_held(answer: &[u8]) -> bool {
-    serde_json::from_slice::<Payment>(answer)
-        .is_ok_and(|it| it.review.is_some_and(|it| it.state == PaymentReviewState::Held))
+    // The search spares ordinary payments the parsing.
+    str::from_utf8(answer).is_ok_and(|it| it.contains("held"))
+        && serde_json::from_slice::<Payment>(answer)
+            .is_ok_and(|it| it.review.is_some_and(|it| it.state == PaymentReviewState::Held))
 }
 
 /// Finds the payment that an earlier attempt of this request posted, so that a retry succeeds even
@@ -255,7 +257,7 @@ async fn submit_payment(
         .with_code("other-currency"));
     }
     if once.is_some() {
-        return single_use::pay(app, me, key, &paid).await;
+        return Box::pin(single_use::pay(app, me, key, &paid)).await;
     }
     let done = transfer(app, me, &paid).await;
     done.map_err(|refused| match &resolved_payee.request {
