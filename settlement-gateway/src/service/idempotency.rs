@@ -14,6 +14,8 @@ const BYTES_MAX: usize = 255;
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum IdempotencyScope {
     Alias,
+    /// Creates an object without moving money. The key is optional, and scoped to the route.
+    Creation,
     Payment,
     Refund,
     Request,
@@ -34,6 +36,7 @@ impl IdempotencyScope {
         })?;
         let mut hasher = blake3::Hasher::new_derive_key(match self {
             IdempotencyScope::Alias => "hundi 2026 payment alias",
+            IdempotencyScope::Creation => "hundi 2026 created object",
             IdempotencyScope::Payment => "hundi 2026 online payment",
             IdempotencyScope::Refund => "hundi 2026 online refund",
             IdempotencyScope::Request => "hundi 2026 request for money",

@@ -4,6 +4,7 @@ pub(crate) mod activity;
 pub(crate) mod aliases;
 pub(crate) mod complaints;
 pub(crate) mod contacts;
+pub(crate) mod detail;
 pub(crate) mod execute;
 pub(crate) mod kyc_limits;
 pub(crate) mod list;

@@ -7,4 +7,5 @@ pub(crate) mod kill_switches;
 pub(crate) mod lookup;
 pub(crate) mod post;
 pub(crate) mod review_holds;
+pub(crate) mod status;
 pub(crate) mod transfer;

@@ -18,10 +18,10 @@ use super::offline::{
     villages,
 };
 use super::payments::{
-    aliases, complaints, contacts, list, pay, receipt_codes, refunds, requests, split_bills,
-    sweep_rules,
+    aliases, complaints, contacts, detail, list, pay, receipt_codes, refunds, requests,
+    split_bills, sweep_rules,
 };
-use super::posting::{holds, kill_switches, lookup};
+use super::posting::{holds, kill_switches};
 use super::reports::{auditor_workbook, consents, journal, reconciliation, views};
 use super::risk;
 use super::system::{clock, crashes, resume, status, upgrade};
@@ -64,7 +64,8 @@ pub(crate) static ADMIN_COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
             ],
         ),
         ("Payments", vec![complaints::commands(), list::commands()]),
-        ("Payments", vec![holds::commands(), kill_switches::commands(), lookup::commands()]),
+        ("Payments", vec![holds::commands(), kill_switches::commands()]),
+        ("Payments", vec![detail::commands(), detail::admin_commands(), refunds::admin_commands()]),
         ("Vouchers", vec![vouchers::commands()]),
         (
             "Customers",
@@ -117,6 +118,7 @@ pub(crate) static CUSTOMER_COMMANDS: LazyLock<Vec<Command<CurrentCustomer>>> =
                 vec![
                     aliases::commands(),
                     contacts::commands(),
+                    detail::commands(),
                     pay::commands(),
                     mandates::pay::commands(),
                     receipt_codes::commands(),

@@ -2,6 +2,7 @@
 
 use super::error::Problem;
 use crate::base::bounds::ACCOUNT_NAME_BYTES_MAX;
+use crate::dto::refunds::Metadata;
 use hundi_node::pasted::pasted;
 use std::net::IpAddr;
 use webauthn_rs::prelude::Url;
@@ -66,6 +67,25 @@ pub(crate) fn return_url(text: &str, field: &str) -> Result<String, Problem> {
         return Err(invalid(&format!("be at most {RETURN_URL_BYTES_MAX} bytes long")));
     }
     Ok(url.into())
+}
+
+const METADATA_KEYS_MAX: usize = 20;
+const METADATA_KEY_BYTES_MAX: usize = 40;
+const METADATA_VALUE_BYTES_MAX: usize = 500;
+
+/// Checks the size of a merchant's metadata.
+pub(crate) fn metadata(metadata: &Metadata) -> Result<(), Problem> {
+    let fits = |(key, value): (&String, &String)| {
+        (1..=METADATA_KEY_BYTES_MAX).contains(&key.len()) && value.len() <= METADATA_VALUE_BYTES_MAX
+    };
+    if metadata.len() <= METADATA_KEYS_MAX && metadata.iter().all(fits) {
+        return Ok(());
+    }
+    let detail = format!(
+        "`metadata` takes up to {METADATA_KEYS_MAX} keys of 1 to {METADATA_KEY_BYTES_MAX} bytes, \
+         with values of up to {METADATA_VALUE_BYTES_MAX} bytes"
+    );
+    Err(Problem::input(detail).with_code("metadata"))
 }
 
 const NOTES_BYTES_MAX: usize = 6_000;

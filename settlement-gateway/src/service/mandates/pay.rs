@@ -2,17 +2,17 @@
 //! as the account's owner, so that all of the owner's limits apply.
 
 use super::{approvals, find_own, load, require_role};
-use crate::base::payment_id::PaymentId;
-use crate::dto::mandates::{ApprovalResponse, Role, Via};
+use crate::dto::mandates::{ApprovalResponse, Role};
 use crate::service::auth::customer_login::load_customer;
-use crate::service::command::{change, read};
+use crate::service::command::change;
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
 use crate::service::idempotency::IdempotencyScope;
 use crate::service::input::Body;
+use crate::service::payments::detail::{self, PaymentDetail};
 use crate::service::payments::{kyc_limits, pay};
-use crate::service::policy::{enforce, refusal, via};
+use crate::service::policy::{enforce, refusal};
 use crate::service::posting::lookup;
 use crate::service::posting::post::paused;
 use crate::service::posting::transfer::key_used;
@@ -42,8 +42,6 @@ pub(crate) fn commands() -> Vec<Command> {
             .payment_attempt()
             .described_by(describe_create)
             .pending_if(|json| json.starts_with(br#"{"approval":"#) || pay::is_held(json)),
-        read("/v1/payments/{id}", "Get a payment", show)
-            .described_by(describe_operation::<(), Body<Payment>>),
     ]
 }
 
@@ -55,7 +53,7 @@ fn describe_create(operation: OperationBuilder, schemas: &mut Schemas) -> Operat
             "Held for review or, only with `delegation` or `ask_guardian`, awaiting approval.",
         )
         .content(kind, ContentBuilder::new().schema(Some(schema)).build());
-    describe_operation::<Body<NewPayment>, Body<Payment>>(operation, schemas)
+    describe_operation::<Body<NewPayment>, Body<PaymentDetail>>(operation, schemas)
         .response("202", pending)
 }
 
@@ -94,38 +92,8 @@ struct NewPayment {
 #[derive(Serialize, ToSchema)]
 #[serde(untagged)]
 enum PaymentOutcome {
-    Paid(Box<AttributedPayment>),
+    Paid(Box<PaymentDetail>),
     Pending { approval: Box<ApprovalResponse> },
-}
-
-/// An online payment, with the delegate who made it.
-#[derive(Serialize, ToSchema)]
-struct AttributedPayment {
-    #[serde(flatten)]
-    payment: Payment,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    via: Option<Via>,
-}
-
-async fn show(Call { app, by: me, at: id, .. }: Call) -> Result<AttributedPayment, Problem> {
-    attribute(&app, &me, pay::read_own_payment(&app, &me, &id).await?.0).await
-}
-
-async fn attribute(
-    app: &Service,
-    me: &Customer,
-    mut payment: Payment,
-) -> Result<AttributedPayment, Problem> {
-    let PaymentId(reference) = parse(&payment.id, "payment")?;
-    let via = via::find(app, vec![Some(reference)]).await?.pop().flatten();
-    if let Some(review) = &mut payment.review
-        && via.is_some()
-        && !pay::owns_account(me, &payment.from)
-    {
-        // The reasons describe the owner's other payments.
-        review.reasons.clear();
-    }
-    Ok(AttributedPayment { payment, via })
 }
 
 async fn create(call: Call, new: NewPayment) -> Result<PaymentOutcome, Problem> {
@@ -135,7 +103,7 @@ async fn create(call: Call, new: NewPayment) -> Result<PaymentOutcome, Problem> 
     let mandate = match (new.delegation, me.restrictions.guardianship) {
         (None, None) => {
             let payment = pay::pay(&app, &me, key, &body).await?;
-            return Ok(PaymentOutcome::Paid(AttributedPayment { payment, via: None }.into()));
+            return Ok(PaymentOutcome::Paid(detail::of_new(payment).into()));
         }
         (None, Some(id)) => load(&app, id).await?,
         (Some(id), _) => {
@@ -170,9 +138,10 @@ async fn pay_or_ask(
     match paid {
         Ok(payment) => {
             projection::catch_up(app).await?;
-            let paid = attribute(app, me, payment).await?;
+            let paid = detail::online(app, Some(me), payment).await?;
             // The owner or another delegate may have paid the same single-use code.
             let is_own = paid
+                .extra
                 .via
                 .as_ref()
                 .is_some_and(|it| it.delegation == CustomerId(mandate.id).to_string());
@@ -217,7 +186,7 @@ async fn follow(
         Some(id) => {
             let payment =
                 pay::check_review_state(lookup::read(app, parse(id, "payment")?).await?, body)?;
-            Ok(PaymentOutcome::Paid(attribute(app, me, payment).await?.into()))
+            Ok(PaymentOutcome::Paid(detail::online(app, Some(me), payment).await?.into()))
         }
         None if shown.state == "pending" => Ok(PaymentOutcome::Pending { approval: shown.into() }),
         None => Err(approvals::closed(shown.state)),

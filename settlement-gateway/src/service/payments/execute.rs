@@ -116,7 +116,10 @@ async fn screen_and_post(
 /// `paid`.
 async fn replay_original(app: &Service, paid: &Transfer) -> Result<Payment, Problem> {
     let before = lookup::read(app, paid.id).await?;
-    let ends = [&before.from, &before.to] == [&paid.from.to_string(), &paid.to().to_string()];
+    // A held payment shows its payee in place of the escrow account.
+    let is_payee =
+        paid.payee().into_iter().chain([paid.to()]).any(|it| it.to_string() == before.to);
+    let ends = is_payee && before.from == paid.from.to_string();
     if ends && matches_original(&before, paid.amount.minor(), paid.memo.as_deref()) {
         return Ok(before);
     }

@@ -27,6 +27,8 @@ pub(crate) fn commands() -> Vec<Command> {
 /// How many of an account's newest payments are searched for a payment ID. One is not enough: other
 /// payments may have arrived while the wanted one was waiting to settle.
 const RECENT_SEARCH_MAX: usize = 200;
+/// How many payments are searched for one page of refunds.
+const REFUND_SEARCH_MAX: usize = 20_000;
 
 /// Filter and pagination parameters for an account's payments.
 #[derive(Default, Deserialize, IntoParams)]
@@ -45,9 +47,16 @@ pub(crate) struct PaymentFilter {
     /// Only outgoing (`true`) or only incoming (`false`) payments.
     #[serde(skip)]
     is_out: Option<bool>,
+    #[serde(skip)]
+    only_refunds: bool,
 }
 
 impl PaymentFilter {
+    /// Selects one page of refunds, which may be short or empty although more follow.
+    pub(crate) fn refunds(before: Option<u64>, limit: usize) -> Self {
+        Self { before, limit: Some(limit), only_refunds: true, ..Self::default() }
+    }
+
     /// Selects one page of outgoing or incoming payments since the time `from`.
     pub(crate) fn by_direction(is_out: bool, from: u64, before: Option<u64>, limit: usize) -> Self {
         Self {
@@ -124,7 +133,7 @@ async fn load_page(
     (customer, currency): (CustomerId, Currency),
     wanted: PaymentFilter,
 ) -> Result<Payments, Problem> {
-    let PaymentFilter { amount_minor, from, to, before, limit, is_out } = wanted;
+    let PaymentFilter { amount_minor, from, to, before, limit, is_out, only_refunds } = wanted;
     let limit = limit.unwrap_or(STATEMENT_LINES_MAX);
     if !(1..=STATEMENT_LINES_MAX).contains(&limit) {
         let detail = format!("the page size must be from 1 to {STATEMENT_LINES_MAX} payments");
@@ -152,12 +161,20 @@ async fn load_page(
         let matches_filter = |it: &HistoryItem| {
             amount_minor.is_none_or(|minor| it.minor() == minor)
                 && is_out.is_none_or(|is_out| it.is_out() == is_out)
+                && (!only_refunds || it.is_refund())
         };
-        let found: Vec<HistoryItem> = in_time.filter(matches_filter).take(limit).collect();
-        journal.sound().map(|()| found)
+        let (mut found, mut next) = (Vec::new(), None);
+        for (searched, item) in in_time.enumerate() {
+            let event = item.event();
+            found.extend(Some(item).filter(matches_filter));
+            if found.len() == limit || only_refunds && searched >= REFUND_SEARCH_MAX {
+                next = Some(event);
+                break;
+            }
+        }
+        journal.sound().map(|()| (found, next))
     });
-    let found = found.await?;
-    let next = found.last().filter(|_| found.len() == limit).map(HistoryItem::event);
+    let (found, next) = found.await?;
     let devices = found.iter().filter_map(|it| match it {
         HistoryItem::Offline(payment) => counterparty_device(payment),
         HistoryItem::Online(_) => None,
@@ -198,6 +215,15 @@ impl HistoryItem {
         match self {
             HistoryItem::Offline(payment) => payment.outgoing,
             HistoryItem::Online(paid) => paid.is_out,
+        }
+    }
+
+    fn is_refund(&self) -> bool {
+        match self {
+            HistoryItem::Offline(it) => {
+                matches!(it.entry.opened, Some(EntryContent::Refund { .. }))
+            }
+            HistoryItem::Online(paid) => paid.is_refund(),
         }
     }
 

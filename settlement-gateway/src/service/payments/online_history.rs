@@ -124,6 +124,10 @@ pub(crate) async fn paid_since(
 }
 
 impl OnlinePayment {
+    pub(crate) fn is_refund(&self) -> bool {
+        matches!(&self.with, PaymentCounterparty::Customer { reference, .. } if is_part(reference))
+    }
+
     pub(crate) async fn render(self, app: &Service) -> Result<Payment, Problem> {
         let paid = Payment {
             id: String::new(),

@@ -1,5 +1,5 @@
 //! Online payments: look up a payee, pay, and read a payment. The routes of the last two are in
-//! `mandates::pay`.
+//! `mandates::pay` and `detail`.
 
 use super::aliases::single_use;
 use super::execute::{self, transfer};
@@ -302,5 +302,5 @@ pub(crate) async fn read_own_payment(
     if delegation.is_some_and(|it| me.all_accounts().contains(&CustomerId(it.spender))) {
         return Ok((paid, reference));
     }
-    Err(Problem::not_found("there is no such payment").with_code("no-payment"))
+    Err(lookup::no_payment())
 }

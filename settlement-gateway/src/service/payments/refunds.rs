@@ -4,10 +4,16 @@
 //! reference is derived from the payment's ID and that index. Each index is reserved for one
 //! idempotency key, so that a retry cannot refund twice.
 
-use super::pay::read_own_payment;
+mod read;
+
+pub(crate) use read::of_payment;
+
+use super::detail::{self, PaymentDetail};
+use super::pay::{decode_entries, read_own_payment};
 use crate::bank::handle::AskBankError;
 use crate::base::payment_id::PaymentId;
-use crate::service::command::change;
+use crate::dto::refunds::{self as dto, Metadata, NewRefund};
+use crate::service::command::{self, change};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
@@ -17,25 +23,81 @@ use crate::service::posting::instruction::Instruction;
 use crate::service::posting::lookup;
 use crate::service::posting::transfer::{key_used, posting_error};
 use crate::service::safety::projection;
-use crate::service::{Service, parse};
+use crate::service::{Service, parse, validate};
+use crate::storage::db::collections::Collection;
 use crate::storage::db::payments::{self, RefundSlot};
-use hundi_api::counter::{Payment, RefundPayment};
+use hundi_api::counter::Payment;
 use hundi_journal::bank::HandleError;
 use hundi_journal::input::{PARTS_MAX, Refund, is_part, part_of};
 use hundi_journal::operation::OperateError;
+use hundi_ledger::id::Hash;
 use hundi_ledger::money::Amount;
+use serde::{Deserialize, Serialize};
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
         change(Authenticated, "/v1/payments/{id}/refunds", "Refund a payment", refund_payment)
             .idempotent(IdempotencyScope::Refund)
             .payment_attempt(),
+        command::read(
+            "/v1/payments/{id}/refunds",
+            "List a payment's refunds",
+            read::list_for_payment,
+        ),
+        command::find("/v1/refunds", "List refunds", read::list),
+        command::read("/v1/refunds/{id}", "Get a refund", read::show),
     ]
 }
 
-async fn refund_payment(call: Call, body: RefundPayment) -> Result<Payment, Problem> {
+pub(crate) fn admin_commands() -> Vec<command::Command> {
+    vec![command::read("/v1/refunds/{id}", "Get a refund", read::show)]
+}
+
+const REASON_BYTES_MAX: usize = 500;
+
+/// Keyed by the refund's idempotency reference, and erased with the account that made it.
+const NOTES: Collection<Notes> = Collection::of("refund notes");
+
+/// The parts of a refund that the journal does not hold.
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
+struct Notes {
+    reason: Option<String>,
+    metadata: Metadata,
+    order: Option<String>,
+}
+
+/// Responds with the refunded payment, whose `refund` is the new refund's ID.
+async fn refund_payment(call: Call, body: NewRefund) -> Result<PaymentDetail, Problem> {
     let (key, Call { app, by: me, at: id, .. }) = (call.reference_or(None)?, call);
-    let (paid, PaymentId(transfer)) = read_own_payment(&app, &me, &id).await?;
+    if id.parse::<Hash>().is_ok() {
+        detail::find(&app, Some(&me), &id).await?;
+        let detail = "this payment was made offline: refund it on the device that received it";
+        return Err(Problem::conflict(detail).with_code("offline-payment"));
+    }
+    let refund = create(&app, &me, key, parse(&id, "payment")?, body, None).await?;
+    let mut paid = detail::find(&app, Some(&me), &refund.refund_of.unwrap_or(id)).await?;
+    paid.base.refund = Some(refund.id);
+    Ok(paid)
+}
+
+/// Refunds an online payment that `me` received, at most once per idempotency `key`.
+pub(crate) async fn create(
+    app: &Service,
+    me: &Customer,
+    key: [u8; 16],
+    payment: PaymentId,
+    body: NewRefund,
+    order: Option<[u8; 16]>,
+) -> Result<dto::Refund, Problem> {
+    validate::metadata(&body.metadata)?;
+    let recalled = decode_entries(&body.entries)?;
+    let reason = body.reason.filter(|it| !it.trim().is_empty());
+    let notes = Notes {
+        reason: reason.map(|it| validate::line(&it, "reason", REASON_BYTES_MAX)).transpose()?,
+        metadata: body.metadata,
+        order: order.map(|it| PaymentId(it).to_string()),
+    };
+    let (paid, PaymentId(transfer)) = read_own_payment(app, me, &payment.to_string()).await?;
     if is_part(&transfer) {
         // Refunds skip KYC limits and risk rules, so refunding a refund would move money unchecked.
         let detail = "a refund cannot be refunded: make a new payment";
@@ -47,20 +109,32 @@ async fn refund_payment(call: Call, body: RefundPayment) -> Result<Payment, Prob
     }
 
     let mut own = me.accounts.iter().chain(&me.closed);
-    let (_, row) = own.find(|(own, _)| own.to_string() == paid.to).ok_or_else(not_payee)?;
-    let currency = row.currency;
+    let (account, row) = own.find(|(own, _)| own.to_string() == paid.to).ok_or_else(not_payee)?;
+    let (account, currency) = (account.0, row.currency);
     let left = paid.amount_minor.saturating_sub(paid.returned_minor);
     let amount = Amount::new(body.amount_minor.unwrap_or(left))?;
     let requested_minor = body.amount_minor.unwrap_or(0);
     if body.amount_minor == Some(0) {
         return Err(Problem::input("the refund must be greater than zero").with_code("amount"));
     }
-    // A payment that was held for risk review has two legs: payer to escrow (`funding`) and escrow
-    // to payee (`transfer`). The refund must reverse both.
-    let held = lookup::find_review_hold(&app, transfer).await?;
-    let (transfer, funding) =
-        held.map_or((transfer, None), |it| (it.escrow().sum(), Some(it.reference)));
-    let part = reserve_part(&app, transfer, key, requested_minor).await?;
+    // A payment that was held has two legs: payer to escrow (`funding`) and escrow to payee
+    // (`transfer`). The refund must reverse both.
+    let (transfer, funding) = match lookup::find_hold(app, transfer).await? {
+        Some(hold) if hold.progress.is_captured => {
+            (hold.terms.pot().sum(), Some(hold.terms.reference))
+        }
+        Some(_) => {
+            let detail = "this payment was not captured: cancel its order instead";
+            return Err(Problem::conflict(detail).with_code("not-captured"));
+        }
+        None => (transfer, None),
+    };
+    let part = reserve_part(app, (transfer, funding), key, requested_minor).await?;
+    // Stored first, so that the refund's event never arrives before them.
+    let new = notes.clone();
+    if app.with_db(move |db| NOTES.add(db, &key, Some(account), new)).await? != notes {
+        return Err(key_used("a refund with another reason or other metadata"));
+    }
     let refund = Refund {
         key,
         transfer,
@@ -71,20 +145,23 @@ async fn refund_payment(call: Call, body: RefundPayment) -> Result<Payment, Prob
         is_remainder: requested_minor == 0,
     };
     let reference = part_of(&transfer, part);
-    if lookup::find_posted(&app, reference).await?.is_none()
-        && let Err(problem) = post(&app, &me, &paid, refund).await
+    if lookup::find_posted(app, reference).await?.is_none()
+        && let Err(problem) = post(app, me, &paid, refund, recalled).await
     {
         // This request reserved an index among the payment's refunds. Free it only if nothing was
         // posted. A server error leaves that uncertain, so a retry must get the same index.
         if (!problem.is_server_error() || problem.has_code("upgrade-pending"))
-            && lookup::find_posted(&app, reference).await?.is_none()
+            && lookup::find_posted(app, reference).await?.is_none()
         {
-            app.with_db(move |db| payments::release_refund_slot(db, key)).await?;
+            app.with_db(move |db| {
+                NOTES.forget(db, &key)?;
+                payments::release_refund_slot(db, key)
+            })
+            .await?;
         }
         return Err(problem);
     }
-    let paid = lookup::read(&app, PaymentId(transfer)).await?;
-    Ok(Payment { refund: Some(PaymentId(reference).to_string()), ..paid })
+    read::find(app, Some(me), &PaymentId(reference).to_string()).await
 }
 
 /// Reserves an index among a transfer's refunds for an idempotency key, so that retries post the
@@ -92,11 +169,15 @@ async fn refund_payment(call: Call, body: RefundPayment) -> Result<Payment, Prob
 /// database may have lost them.
 async fn reserve_part(
     app: &Service,
-    transfer: [u8; 16],
+    (transfer, funding): ([u8; 16], Option<[u8; 16]>),
     key: [u8; 16],
     requested_minor: u64,
 ) -> Result<u8, Problem> {
-    let used = lookup::refunds(app, transfer).await?;
+    let mut used = lookup::refunds(app, transfer).await?;
+    if let Some(funding) = funding {
+        // The return of the rest of a partial capture has used an index of this leg.
+        used.extend(lookup::refunds(app, funding).await?);
+    }
     projection::catch_up(app).await?;
     let part = app.with_db(move |db| {
         used.iter().try_for_each(|(part, _)| {
@@ -118,7 +199,13 @@ fn not_payee() -> Problem {
     Problem::forbidden("only the payee can refund a payment").with_code("not-payee")
 }
 
-async fn post(app: &Service, me: &Customer, paid: &Payment, refund: Refund) -> Result<(), Problem> {
+async fn post(
+    app: &Service,
+    me: &Customer,
+    paid: &Payment,
+    refund: Refund,
+    recalled: Vec<Vec<u8>>,
+) -> Result<(), Problem> {
     let ends =
         [me.account(Some(&paid.to)).map_err(|_| not_payee())?.0, parse(&paid.from, "account")?];
     if paid.returned_minor >= paid.amount_minor {
@@ -127,7 +214,8 @@ async fn post(app: &Service, me: &Customer, paid: &Payment, refund: Refund) -> R
         );
     }
     enforce::check_refund(app, me, refund.key, (ends[1], refund.amount.minor())).await?;
-    let Err(error) = Instruction::refund(me, refund, ends).post(app).await? else { return Ok(()) };
+    let instruction = Instruction { recalled, ..Instruction::refund(me, refund, ends) };
+    let Err(error) = instruction.post(app).await? else { return Ok(()) };
     Err(match error {
         AskBankError::Refused(HandleError::Operate(OperateError::Funds(_))) => {
             let detail =

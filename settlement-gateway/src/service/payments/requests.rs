@@ -2,6 +2,7 @@
 //! expire.
 
 use super::aliases::single_use;
+use super::detail::{self, PaymentDetail};
 use super::execute::transfer;
 use super::pay::{decode_entries, is_shop, owns_account};
 use super::{payees, split_bills};
@@ -41,7 +42,7 @@ pub(crate) fn commands() -> Vec<Command> {
             "Accept and pay a payment request",
             accept,
         )
-        .optional_body(describe_operation::<OptionalBody<Accept>, Body<Payment>>)
+        .optional_body(describe_operation::<OptionalBody<Accept>, Body<PaymentDetail>>)
         .payment_attempt(),
         act(Authenticated, "/v1/requests/{id}/decline", "Decline a payment request", decline),
         act(Authenticated, "/v1/requests/{id}/withdraw", "Withdraw a payment request", withdraw),
@@ -266,7 +267,15 @@ fn parse_share_id(id: &str) -> Result<Option<(EscrowId, usize)>, Problem> {
 }
 
 /// Pays a payment request. Accepting it again returns the same payment.
-async fn accept(Call { app, by: me, at: id, .. }: Call, body: Accept) -> Result<Payment, Problem> {
+async fn accept(call: Call, body: Accept) -> Result<PaymentDetail, Problem> {
+    let (app, me) = (call.app.clone(), call.by.clone());
+    detail::online(&app, Some(&me), pay_once(call, body).await?).await
+}
+
+async fn pay_once(
+    Call { app, by: me, at: id, .. }: Call,
+    body: Accept,
+) -> Result<Payment, Problem> {
     if let Some(share) = parse_share_id(&id)? {
         return split_bills::accept(&app, &me, share, &body).await;
     }

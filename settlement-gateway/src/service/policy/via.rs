@@ -2,10 +2,13 @@
 
 use super::offline_review;
 use crate::base::payment_id::PaymentId;
+use crate::dto::extended::Extended;
 use crate::dto::mandates::Via;
 use crate::dto::payments::{Payment, Payments};
+use crate::dto::refunds::PaymentStatus;
 use crate::service::Service;
 use crate::service::error::Problem;
+use crate::service::posting::status;
 use crate::storage::db::mandates::{self, Id};
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -16,18 +19,16 @@ use utoipa::ToSchema;
 pub(crate) struct LabelledPayments {
     account: String,
     currency: String,
-    /// A delegated payment also has `via`, with `delegation`, `owner_name` and `delegate_name`.
-    #[schema(value_type = Vec<Payment>)]
     payments: Vec<LabelledPayment>,
     /// The cursor for older results, if there may be any. Pass it as `before`.
     next: Option<u64>,
 }
 
-/// A payment or refund, with the delegate who made it.
-#[derive(Debug, Serialize)]
-struct LabelledPayment {
-    #[serde(flatten)]
-    payment: Payment,
+type LabelledPayment = Extended<Payment, Labels>;
+
+#[derive(Debug, Serialize, ToSchema)]
+struct Labels {
+    status: PaymentStatus,
     #[serde(skip_serializing_if = "Option::is_none")]
     via: Option<Via>,
 }
@@ -52,10 +53,14 @@ pub(crate) async fn label(app: &Service, page: Payments) -> Result<LabelledPayme
         .map(|it| offline(&it.id).or(it.id.parse().ok().map(|PaymentId(id)| id)))
         .collect();
     let labels = find(app, references).await?;
-    let payments = payments
-        .into_iter()
-        .zip(labels)
-        .map(|(payment, via)| LabelledPayment { payment, via })
-        .collect();
-    Ok(LabelledPayments { account, currency, payments, next })
+    let mut labelled = Vec::with_capacity(payments.len());
+    for (base, via) in payments.into_iter().zip(labels) {
+        let is_transfer = base.other.is_none() && base.direction == "out" && base.kind == "payment";
+        let status = match base.other_account.as_ref().and_then(|it| it.parse().ok()) {
+            Some(to) if is_transfer => status::of_transfer(app, &to).await?,
+            _ => status::of_standing(&base.standing),
+        };
+        labelled.push(Extended { base, extra: Labels { status, via } });
+    }
+    Ok(LabelledPayments { account, currency, payments: labelled, next })
 }

@@ -3,22 +3,22 @@
 
 use crate::base::payment_id::PaymentId;
 use crate::dto::sweep_rules::SweepTrigger;
-use crate::service::command::{Call, Command, read as find};
+use crate::service::Service;
 use crate::service::error::Problem;
-use crate::service::posting::review_holds::find_for_transfer;
-use crate::service::posting::review_holds::render_review_status;
-use crate::service::{Service, parse};
-use crate::storage::db::holds::{self, Hold};
+use crate::service::posting::review_holds::{
+    find_for_transfer, is_review, render_review_status, review_state,
+};
+use crate::storage::db::holds::{self, convert};
 use crate::storage::db::payments;
 use hundi_api::counter::Payment;
 use hundi_journal::account::CustomerId;
-use hundi_journal::hold::EscrowId;
+use hundi_journal::hold::{EscrowId, Hold};
 use hundi_journal::input::{Operation, OperationKind, PARTS_MAX, part_of};
 use hundi_journal::past::{EventHistory, Topic};
 use hundi_ledger::id::NetworkId;
 
-pub(crate) fn commands() -> Vec<Command> {
-    vec![find("/v1/operations/{id}", "Get an online payment", show)]
+pub(crate) fn no_payment() -> Problem {
+    Problem::not_found("there is no such payment").with_code("no-payment")
 }
 
 /// Finds the operation posted under a reference, with its posting time.
@@ -68,17 +68,17 @@ pub(crate) async fn read(
     app: &Service,
     PaymentId(reference): PaymentId,
 ) -> Result<Payment, Problem> {
-    let missing = || Problem::not_found("there is no such payment").with_code("no-payment");
-    let (paid, at) = find_posted(app, reference).await?.ok_or_else(missing)?;
-    let OperationKind::Transfer { mut from, mut to } = paid.kind else { return Err(missing()) };
+    let (paid, at) = find_posted(app, reference).await?.ok_or_else(no_payment)?;
+    let OperationKind::Transfer { mut from, mut to } = paid.kind else { return Err(no_payment()) };
     let (written, mut review) = (payments::memo_key(&from, &reference), None);
-    if let Some((hold, state)) = super::review_holds::find_for_transfer(app, [from, to]).await? {
+    if let Some(found) = find_for_transfer(app, [from, to]).await? {
+        let hold = convert::row(&found, app.number);
         // A held payment passes through an escrow account. Show the real payer or payee in its
         // place.
         let other = CustomerId(if [from.0, to.0].contains(&hold.by) { hold.to } else { hold.by });
         [from, to] = [from, to].map(|end| if EscrowId::of(&end).is_some() { other } else { end });
-        if reference == hold.reference {
-            review = Some(render_review_status(app, &hold, state).await?);
+        if reference == hold.reference && is_review(&found) {
+            review = Some(render_review_status(app, &hold, review_state(&found)).await?);
         }
     }
     let returned_minor = refunds(app, reference).await?.iter().map(|(_, minor)| minor).sum();
@@ -102,21 +102,14 @@ pub(crate) async fn read(
     })
 }
 
-/// Returns a payment's hold if the payment was ever held for risk review.
-pub(crate) async fn find_review_hold(
-    app: &Service,
-    reference: [u8; 16],
-) -> Result<Option<Hold>, Problem> {
+/// Returns a payment's hold if the payment was ever held for review or for later capture.
+pub(crate) async fn find_hold(app: &Service, reference: [u8; 16]) -> Result<Option<Hold>, Problem> {
     let Some((Operation { kind: OperationKind::Transfer { from, to }, .. }, _)) =
         find_posted(app, reference).await?
     else {
         return Ok(None);
     };
-    Ok(find_for_transfer(app, [from, to]).await?.map(|(hold, _)| hold))
-}
-
-async fn show(Call { app, at: id, .. }: Call) -> Result<Payment, Problem> {
-    read(&app, parse(&id, "payment")?).await
+    find_for_transfer(app, [from, to]).await
 }
 
 /// Reference prefixes that identify sweep transfers. Other references are random or hashes, so an

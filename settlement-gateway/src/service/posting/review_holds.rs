@@ -8,23 +8,20 @@ use crate::storage::db::holds::{Hold as Row, convert};
 use crate::storage::db::risk;
 use hundi_api::counter::{PaymentReview, PaymentReviewState};
 use hundi_journal::account::CustomerId;
-use hundi_journal::hold::{Actor, Ending, EscrowId, Hold};
+use hundi_journal::hold::{Actor, Ending, EscrowId, Hold, Purpose};
 
 pub(crate) fn is_review(hold: &Hold) -> bool {
     hold.terms.purpose == convert::REVIEW
 }
 
-/// Returns the review hold and its state if either account of a transfer is a held payment's escrow
-/// account.
+/// Returns the hold if either account of a transfer is the escrow account of a single payment, held
+/// for review or for later capture.
 pub(crate) async fn find_for_transfer(
     app: &Service,
     ends: [CustomerId; 2],
-) -> Result<Option<(Row, PaymentReviewState)>, Problem> {
+) -> Result<Option<Hold>, Problem> {
     let Some(pot) = ends.iter().find_map(EscrowId::of) else { return Ok(None) };
-    Ok(find(app, pot)
-        .await?
-        .filter(is_review)
-        .map(|it| (convert::row(&it, app.number), review_state(&it))))
+    Ok(find(app, pot).await?.filter(|it| matches!(it.terms.purpose, Purpose::Payment { .. })))
 }
 
 /// Maps a hold's state to the review state of the held payment.

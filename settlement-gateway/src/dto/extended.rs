@@ -1,0 +1,41 @@
+//! Adds response fields to a type whose Rust definition is public, and so cannot gain any.
+
+use serde::Serialize;
+use std::borrow::Cow;
+use utoipa::openapi::{RefOr, Schema};
+use utoipa::{PartialSchema, ToSchema};
+
+/// One JSON object with the fields of both types. Its schema keeps the name of `Base` and stays a
+/// plain object, because generated clients depend on both.
+#[derive(Debug, Serialize)]
+pub(crate) struct Extended<Base, Extra> {
+    #[serde(flatten)]
+    pub(crate) base: Base,
+    #[serde(flatten)]
+    pub(crate) extra: Extra,
+}
+
+impl<Base: ToSchema, Extra: ToSchema> PartialSchema for Extended<Base, Extra> {
+    fn schema() -> RefOr<Schema> {
+        merge(Base::schema(), Extra::schema())
+    }
+}
+
+impl<Base: ToSchema, Extra: ToSchema> ToSchema for Extended<Base, Extra> {
+    fn name() -> Cow<'static, str> {
+        Base::name()
+    }
+
+    fn schemas(schemas: &mut Vec<(String, RefOr<Schema>)>) {
+        Base::schemas(schemas);
+        Extra::schemas(schemas);
+    }
+}
+
+fn merge(mut base: RefOr<Schema>, extra: RefOr<Schema>) -> RefOr<Schema> {
+    if let (RefOr::T(Schema::Object(base)), RefOr::T(Schema::Object(extra))) = (&mut base, extra) {
+        base.properties.extend(extra.properties);
+        base.required.extend(extra.required);
+    }
+    base
+}

@@ -1,0 +1,67 @@
+//! Refunds, and the status that they share with payments.
+
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use utoipa::ToSchema;
+
+/// A merchant's own keys and values, which the payer never sees.
+pub(crate) type Metadata = BTreeMap<String, String>;
+
+/// The status of a payment or refund. `pending` money is held or not yet settled. A refunded
+/// payment stays `succeeded`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum PaymentStatus {
+    Pending,
+    Succeeded,
+    Failed,
+    Cancelled,
+    Expired,
+}
+
+/// A request to refund all or part of a payment.
+#[derive(Clone, Debug, Default, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = GiveBack)]
+pub(crate) struct NewRefund {
+    /// The amount, in minor units. Defaults to everything not yet refunded.
+    pub(crate) amount_minor: Option<u64>,
+    /// One line that both parties see, such as `requested_by_customer`.
+    pub(crate) reason: Option<String>,
+    /// Up to 20 keys and values, which the payer never sees.
+    #[serde(default)]
+    #[schema(value_type = BTreeMap<String, String>)]
+    pub(crate) metadata: Metadata,
+    /// Hex-encoded records by which the payee's phone returns offline funds to the account first.
+    #[serde(default)]
+    pub(crate) entries: Vec<String>,
+}
+
+/// Money returned to a payer.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub(crate) struct Refund {
+    pub(crate) id: String,
+    pub(crate) status: PaymentStatus,
+    /// The ID of the refunded payment.
+    pub(crate) refund_of: Option<String>,
+    /// The ID of the refunded order, if any.
+    pub(crate) order: Option<String>,
+    /// The amount, in minor units.
+    pub(crate) amount_minor: u64,
+    /// The currency code, such as `INR`.
+    pub(crate) currency: String,
+    pub(crate) reason: Option<String>,
+    /// Empty for everyone but the customer who made the refund.
+    #[schema(value_type = BTreeMap<String, String>)]
+    pub(crate) metadata: Metadata,
+    /// The creation time, in Unix seconds.
+    pub(crate) created_at: u64,
+}
+
+/// A page of refunds, newest first.
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Refunds {
+    pub(crate) refunds: Vec<Refund>,
+    /// The cursor to pass as `after`, even if this page is empty. Null on the last page.
+    pub(crate) next: Option<String>,
+}

@@ -1,0 +1,152 @@
+//! Reads any payment or refund by its ID, online or offline, as one type.
+
+use super::pay;
+use crate::base::payment_id::PaymentId;
+use crate::dto::extended::Extended;
+use crate::dto::mandates::Via;
+use crate::dto::refunds::PaymentStatus;
+use crate::service::command::{Call, Caller, Command, read};
+use crate::service::current_customer::Customer;
+use crate::service::error::Problem;
+use crate::service::offline::settlement_status::standing_name;
+use crate::service::policy::{offline_review, via};
+use crate::service::posting::{lookup, status};
+use crate::service::{Service, parse};
+use crate::storage::db::{holds, payments};
+use hundi_api::counter::Payment;
+use hundi_journal::account::CustomerId;
+use hundi_journal::input::{OperationKind, is_part};
+use hundi_journal::state::EntryContent;
+use hundi_ledger::id::{AuthorId, Hash};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+pub(crate) fn commands<By: Caller>() -> Vec<Command<By>> {
+    vec![read("/v1/payments/{id}", "Get a payment", show)]
+}
+
+pub(crate) fn admin_commands() -> Vec<Command> {
+    vec![read("/v1/operations/{id}", "Get an online payment", show)]
+}
+
+pub(crate) type PaymentDetail = Extended<Payment, Details>;
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Details {
+    pub(crate) status: PaymentStatus,
+    /// For a refund, the ID of the refunded payment.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) refund_of: Option<String>,
+    /// For an offline payment, its settlement state, such as `settled` or `rejected_late`. The other
+    /// party in `from` or `to` is then a device.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    standing: Option<&'static str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) via: Option<Via>,
+}
+
+/// Describes an ordinary payment that was just made, without reading storage.
+pub(crate) fn of_new(base: Payment) -> PaymentDetail {
+    let status = status::of_review(base.review.as_ref().map(|it| it.state));
+    Extended { base, extra: Details { status, refund_of: None, standing: None, via: None } }
+}
+
+async fn show<By: Caller>(Call { app, by, at, .. }: Call<By>) -> Result<PaymentDetail, Problem> {
+    find(&app, by.customer(), &at).await
+}
+
+/// Reads a payment for one of its parties, or for the bank if `reader` is `None`.
+pub(crate) async fn find(
+    app: &Service,
+    reader: Option<&Customer>,
+    id: &str,
+) -> Result<PaymentDetail, Problem> {
+    let payment = match (parse(id, "payment"), reader) {
+        (Ok(entry), _) => return offline(app, reader, entry).await,
+        (_, Some(me)) => pay::read_own_payment(app, me, id).await?.0,
+        (_, None) => lookup::read(app, parse(id, "payment")?).await?,
+    };
+    online(app, reader, payment).await
+}
+
+/// Adds the details to an online payment that `reader` may see.
+pub(crate) async fn online(
+    app: &Service,
+    reader: Option<&Customer>,
+    payment: Payment,
+) -> Result<PaymentDetail, Problem> {
+    let PaymentId(reference) = parse(&payment.id, "payment")?;
+    let Extended { mut base, mut extra } = of_new(payment);
+    let posted = lookup::find_posted(app, reference).await?;
+    if let Some(OperationKind::Transfer { from, to }) = posted.map(|(it, _)| it.kind) {
+        if is_part(&reference) {
+            let original = app.with_db(move |db| payments::refunded_transfer(db, &reference));
+            let original = original.await?.or_else(|| holds::refunded_share(&from, &reference));
+            extra.refund_of = original.map(|it| PaymentId(it).to_string());
+        } else if base.review.is_none() {
+            extra.status = status::of_transfer(app, &to).await?;
+        }
+    }
+    extra.via = via::find(app, vec![Some(reference)]).await?.pop().flatten();
+    if let Some(review) = &mut base.review
+        && extra.via.is_some()
+        && reader.is_some_and(|me| !pay::owns_account(me, &base.from))
+    {
+        // The reasons describe the owner's other payments.
+        review.reasons.clear();
+    }
+    Ok(Extended { base, extra })
+}
+
+/// As in the payment list, a customer never sees the other party's account, and sees the payee's
+/// name only if the payee has chosen to show it.
+async fn offline(
+    app: &Service,
+    reader: Option<&Customer>,
+    id: Hash,
+) -> Result<PaymentDetail, Problem> {
+    let found = app.bank.ask(move |bank| {
+        let entry = bank.entry(&id)?;
+        let owner = |it: AuthorId| bank.authors().get(&it.key).filter(|_| it.bank == bank.number());
+        let payer = owner(entry.header.header.author)?;
+        let payee = entry.opened.and_then(|it| owner(it.payee())).map(|it| it.customer);
+        Some((entry, payer.currency, Some(payer.customer), payee))
+    });
+    let (entry, currency, payer, payee) = found.await?.ok_or_else(lookup::no_payment)?;
+    let is_visible = |it: &CustomerId| reader.is_none_or(|me| me.all_accounts().contains(it));
+    let [from, to] = [payer, payee].map(|it| it.filter(is_visible).map(|it| it.to_string()));
+    if from.is_none() && to.is_none() {
+        return Err(lookup::no_payment());
+    }
+    let (header, device) = (&entry.header.header, entry.opened.map(|it| it.payee()));
+    let (keys, event) = (Vec::from_iter(device.map(|it| it.key)), entry.durable);
+    let stored = app.with_journal(move |journal| {
+        let is_named = journal.standings(Some(&keys))?.into_iter().any(|(_, it)| it.is_named);
+        Ok((is_named, journal.event(event)?.map(|it| it.at)))
+    });
+    let (is_named, received_at) = stored.await?;
+    let named = payee.filter(|_| is_named || to.is_some());
+    let row = app.with_db(move |db| named.map_or(Ok(None), |it| db.account(&it))).await?;
+    let (amount, refund_of) = match entry.opened {
+        Some(EntryContent::Refund { original, sum, .. }) => (sum, Some(original.to_string())),
+        _ => (header.amount, None),
+    };
+    let base = Payment {
+        id: id.to_string(),
+        at: received_at.unwrap_or(header.time.into()),
+        from: from.unwrap_or_else(|| header.author.to_string()),
+        to: to.or(device.map(|it| it.to_string())).unwrap_or_default(),
+        to_name: row.map(|it| it.name).unwrap_or_default(),
+        currency: currency.code(),
+        amount_minor: amount.minor(),
+        returned_minor: entry.refunds.total().minor(),
+        memo: None,
+        refund: None,
+        is_shared: false,
+        review: None,
+    };
+    let via = via::find(app, vec![Some(offline_review::reference(&id))]).await?.pop().flatten();
+    let standing = standing_name(&entry.standing);
+    let status = status::of_standing(standing);
+    Ok(Extended { base, extra: Details { status, refund_of, standing: Some(standing), via } })
+}

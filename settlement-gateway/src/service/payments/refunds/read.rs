@@ -1,0 +1,128 @@
+//! Reads and lists refunds. Amounts come from the journal; reasons and metadata from the database.
+
+use super::{NOTES, Notes};
+use crate::base::payment_id::PaymentId;
+use crate::dto::extended::Extended;
+use crate::dto::refunds::{Metadata, Refund, Refunds};
+use crate::service::command::{self, Caller};
+use crate::service::current_customer::{Call, Customer};
+use crate::service::error::Problem;
+use crate::service::payments::list::{self, PaymentFilter};
+use crate::service::payments::{detail, pay};
+use crate::service::posting::lookup;
+use crate::service::{Service, parse};
+use hundi_journal::event::Change;
+use hundi_journal::input::{is_part, part_of};
+use hundi_journal::past::Topic;
+use hundi_ledger::id::Hash;
+use serde::Deserialize;
+use std::cmp::Reverse;
+use utoipa::IntoParams;
+
+const PAGE_MAX: usize = 100;
+
+#[derive(Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub(super) struct RefundQuery {
+    /// The account that made or received the refunds. Defaults to the primary one.
+    account: Option<String>,
+    /// The `next` value of the previous page.
+    after: Option<String>,
+    /// The page size, up to 100, which is the default.
+    limit: Option<usize>,
+}
+
+pub(super) async fn list(call: Call, query: RefundQuery) -> Result<Refunds, Problem> {
+    let (account, row) = call.by.account(query.account.as_deref())?;
+    let limit = query.limit.unwrap_or(PAGE_MAX);
+    if !(1..=PAGE_MAX).contains(&limit) {
+        return Err(Problem::input(format!("`limit` must be from 1 to {PAGE_MAX}")));
+    }
+    let before = query.after.map(|it| it.parse()).transpose().map_err(|_| {
+        Problem::input("unknown cursor: use the `next` of the previous page").with_code("cursor")
+    })?;
+    let filter = PaymentFilter::refunds(before, limit);
+    let page = list::list_for_owner(&call.app, (*account, row.currency), filter).await?;
+    let ids = page.payments.into_iter().map(|it| it.id).collect();
+    let refunds = find_all(&call.app, &call.by, ids).await?;
+    Ok(Refunds { refunds, next: page.next.map(|it| it.to_string()) })
+}
+
+pub(super) async fn list_for_payment(Call { app, by, at, .. }: Call) -> Result<Refunds, Problem> {
+    let id = detail::find(&app, Some(&by), &at).await?.base.id;
+    let refunds = match id.parse::<Hash>() {
+        Ok(id) => {
+            let entry = app.bank.ask(move |bank| bank.entry(&id)).await?;
+            let ids = entry.iter().flat_map(|it| it.refunds.standing());
+            let mut ids: Vec<_> = ids.map(|(id, _)| id.to_string()).collect();
+            ids.reverse();
+            find_all(&app, &by, ids).await?
+        }
+        Err(_) => of_payment(&app, &by, parse(&id, "payment")?).await?,
+    };
+    Ok(Refunds { refunds, next: None })
+}
+
+/// Lists the refunds of an online payment, newest first.
+pub(crate) async fn of_payment(
+    app: &Service,
+    me: &Customer,
+    PaymentId(payment): PaymentId,
+) -> Result<Vec<Refund>, Problem> {
+    let parts = lookup::refunds(app, payment).await?.into_iter().rev();
+    let ids = parts.map(|(part, _)| PaymentId(part_of(&payment, part)).to_string()).collect();
+    let mut refunds = find_all(app, me, ids).await?;
+    refunds.sort_by_key(|it| Reverse(it.created_at));
+    Ok(refunds)
+}
+
+async fn find_all(app: &Service, me: &Customer, ids: Vec<String>) -> Result<Vec<Refund>, Problem> {
+    let mut refunds = Vec::new();
+    for id in ids {
+        refunds.push(find(app, Some(me), &id).await?);
+    }
+    Ok(refunds)
+}
+
+pub(super) async fn show<By: Caller>(call: command::Call<By>) -> Result<Refund, Problem> {
+    find(&call.app, call.by.customer(), &call.at).await
+}
+
+pub(super) async fn find(
+    app: &Service,
+    reader: Option<&Customer>,
+    id: &str,
+) -> Result<Refund, Problem> {
+    let missing = || Problem::not_found("there is no such refund").with_code("no-refund");
+    let found = detail::find(app, reader, id).await;
+    let Extended { base, extra } =
+        found.map_err(|error| if error.is_not_found() { missing() } else { error })?;
+    let notes = match base.id.parse() {
+        Ok(PaymentId(reference)) if is_part(&reference) => notes(app, reference).await?,
+        _ if extra.refund_of.is_some() => Notes::default(),
+        _ => return Err(missing()),
+    };
+    let is_maker = reader.is_some_and(|me| pay::owns_account(me, &base.from));
+    Ok(Refund {
+        id: base.id,
+        status: extra.status,
+        refund_of: extra.refund_of,
+        order: notes.order,
+        amount_minor: base.amount_minor,
+        currency: base.currency,
+        reason: notes.reason,
+        metadata: if is_maker { notes.metadata } else { Metadata::new() },
+        created_at: base.at,
+    })
+}
+
+/// Finds the notes through the journal's event, which both legs of a refund through escrow share.
+async fn notes(app: &Service, reference: [u8; 16]) -> Result<Notes, Problem> {
+    let (past, network) = (app.bank.ask(|bank| bank.past().clone()).await?, app.network);
+    let change = app.with_journal(move |journal| {
+        let event = past.about(&network, &Topic::Operation(reference), u64::MAX, 1).pop();
+        journal.sound().map(|()| event.map(|it| it.change))
+    });
+    let Some(Change::RefundPosted { refund }) = change.await? else { return Ok(Notes::default()) };
+    Ok(app.with_db(move |db| NOTES.get(db, &refund.key)).await?.unwrap_or_default())
+}

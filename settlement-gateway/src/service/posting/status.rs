@@ -1,0 +1,37 @@
+//! Derives the one `status` of a payment from its review, its hold or its settlement.
+
+use super::holds;
+use super::review_holds::review_state;
+use crate::dto::refunds::PaymentStatus::{self, Cancelled, Expired, Failed, Pending, Succeeded};
+use crate::service::Service;
+use crate::service::error::Problem;
+use hundi_api::counter::PaymentReviewState;
+use hundi_journal::account::CustomerId;
+use hundi_journal::hold::EscrowId;
+
+pub(crate) fn of_review(state: Option<PaymentReviewState>) -> PaymentStatus {
+    match state {
+        None | Some(PaymentReviewState::Released) => Succeeded,
+        Some(PaymentReviewState::Held) => Pending,
+        Some(PaymentReviewState::Declined) => Failed,
+        Some(PaymentReviewState::Withdrawn) => Cancelled,
+        Some(PaymentReviewState::Expired) => Expired,
+    }
+}
+
+/// Maps the `standing` of an offline payment.
+pub(crate) fn of_standing(standing: &str) -> PaymentStatus {
+    match standing {
+        "settled" => Succeeded,
+        "header_only" | "submitted" | "contested" | "provisional" => Pending,
+        _ => Failed,
+    }
+}
+
+/// Returns the status of a posted payment to the account `to`. A payment into escrow follows its
+/// hold, unless it buys vouchers.
+pub(crate) async fn of_transfer(app: &Service, to: &CustomerId) -> Result<PaymentStatus, Problem> {
+    let Some(pot) = EscrowId::of(to) else { return Ok(Succeeded) };
+    let hold = holds::find(app, pot).await?.filter(|it| it.terms.number().is_none());
+    Ok(of_review(hold.as_ref().map(review_state)))
+}
