@@ -135,8 +135,19 @@ pub fn parse<A: Parser>() -> Result<A, ExitCode> {
 /// # Errors
 /// As for [`parse`].
 pub fn parse_grouped<A: Parser>(groups: &help::Groups) -> Result<A, ExitCode> {
+    parse_grouped_from(groups, std::env::args_os().collect())
+}
+
+/// Like [`parse_grouped`], for the given arguments.
+///
+/// # Errors
+/// As for [`parse`].
+pub fn parse_grouped_from<A: Parser>(
+    groups: &help::Groups,
+    words: Vec<OsString>,
+) -> Result<A, ExitCode> {
     let command = help::grouped(as_meant(A::command()), groups);
-    let matches = command.try_get_matches_from(std::env::args_os().map(typed));
+    let matches = command.try_get_matches_from(words.into_iter().map(typed));
     matches.and_then(|matches| A::from_arg_matches(&matches)).map_err(|error| {
         // Nobody is there to tell when it cannot be printed.
         drop(error.print());

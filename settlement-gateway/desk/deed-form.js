@@ -88,6 +88,7 @@ export function DeedForm({ kind, query, me }) {
           ${doubted && html`<${SecondLook} doubted=${doubted} currency=${currency} looked=${typed.looked} wrong=${wrong.looked} type=${type} />`}
           ${twin && html`<${TwinInForm} deed=${twin} looked=${typed.twin} wrong=${wrong.twin} change=${(it) => type({ twin: it })} />`}
           ${kind === "risk-rule" && html`<${Trial} parts=${parts} />`}${kind === "risk-use" && html`<${Comparison} parts=${parts} />`}
+          ${kind === "risk-large" && html`<${Trial} parts=${{ ...parts, rule: "amount", threshold: "0" }} />`}
           <${Doubts} kind=${kind} parts=${{ ...given, ...typed }} owner=${owner} /></div>
       </${Sending}></div>
     ${owner && html`<${Purse} owner=${owner} last=${last} device=${device} />`}</div>`;

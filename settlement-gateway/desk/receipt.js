@@ -29,6 +29,10 @@ export function Booked({ id }) {
   return html`<a href=${to(["deeds", id])}>${say(cash.is_in ? "deed-accounts-fund" : "deed-withdraw")} ${money(first, cash.currency)}</a>${cash.slip && `, ${say("slip-number", cash)}`}, <${Moment} at=${cash.at} />`;
 }
 
+/** Debts left by corrections, each with a link to its transaction. */
+export const CashDebts = ({ debts = [] }) => debts.map((it) => html`<p class="note doubt" key=${it.id}>
+  ${say("cash-debt", { name: it.name, sum: money(it.owed_minor, it.currency) })} <${Booked} id=${it.id} /></p>`);
+
 /** `clerk` is who hands it over. */
 export function Receipt({ id, clerk }) {
   const cash = useCash(id);
@@ -37,6 +41,7 @@ export function Receipt({ id, clerk }) {
   const [sum, moment] = [(minor) => money(minor, currency), (time) => `${longDay(time)}, ${clock(time)}`];
   const corrected = ({ was_minor: was }, place) => say("corrected-to", { was: sum(was), sum: sum(corrections[place + 1]?.was_minor ?? cash.amount_minor) });
   return html`${corrections.map((it, place) => html`<p class="note"><a href=${it.deed && to(["deeds", it.deed])}>${corrected(it, place)}</a>, <${Moment} at=${it.at} /></p>`)}
+    ${cash.owed_minor > 0 && html`<p class="note doubt">${say("cash-debt", { name: cash.name, sum: sum(cash.owed_minor) })}</p>`}
     <p class="buttons"><${Print} main text=${say("print-receipt")} /><${Do} href=${to(["do", "accounts-correct"], { account, of: id })}>${say("deed-accounts-correct")}</${Do}></p>
     <article class="paper receipt"><p>${whoIsHere().bank}</p><h2>${inAll(cash.is_in ? "paper-in" : "paper-out")}</h2><p class="much">${sum(cash.amount_minor)}</p>
       ${corrections.length > 0 && html`<p>${inAll("paper-corrected")}: <s>${sum(corrections[0].was_minor)}</s></p>`}

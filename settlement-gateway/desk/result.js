@@ -22,7 +22,7 @@ import { money, say } from "/desk/words.js";
 const WAITS_MS = 3_000;
 
 /** What nobody does twice in a row. */
-const ONCE = ["tills", "accounts-correct", "accounts-merge", "accounts-erase", "accounts-pause", "accounts-resume", "accounts-close", "switches-on", "keys-end", "webhooks-replay", "webhooks-remove", "risk-rule", "risk-use", "accounts-place", "accounts-category", "accounts-guardian", "accounts-dispute", "accounts-flag", "vouchers-cancel", "vouchers-stop", "holds-void"];
+const ONCE = ["tills", "accounts-correct", "accounts-merge", "accounts-erase", "accounts-pause", "accounts-resume", "accounts-close", "switches-on", "keys-end", "webhooks-replay", "webhooks-remove", "risk-rule", "risk-large", "risk-use", "accounts-place", "accounts-category", "accounts-guardian", "accounts-dispute", "accounts-flag", "vouchers-cancel", "vouchers-stop", "holds-void"];
 
 const MARKS = { done: "✓", waits: "◔", refused: "✕", declined: "✕", unclear: "?" };
 

@@ -540,6 +540,7 @@ impl Application {
         if let Some(high_water) = &self.high_water {
             intakes.spawn(replication::run(Arc::clone(&shared), Arc::clone(high_water)));
         }
+        intakes.spawn(crate::service::accounts::cash_debts::run(Arc::clone(&shared)));
         intakes.spawn(sweeps::run(Arc::clone(&shared)));
         intakes.spawn(crate::service::posting::holds::run(Arc::clone(&shared)));
         intakes.spawn(crate::service::risk::auto_limits::run(Arc::clone(&shared)));

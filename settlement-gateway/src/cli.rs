@@ -1,5 +1,6 @@
 //! Command-line interface of `hundi-gateway`: subcommand definitions and dispatch.
 
+pub(crate) mod account_arg;
 mod accounts;
 mod books;
 mod cases;

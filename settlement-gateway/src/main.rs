@@ -7,7 +7,7 @@
 mod cli;
 
 use cli::Args;
-use hundi_node::command_line::{finish, parse_grouped};
+use hundi_node::command_line::{finish, parse_grouped_from};
 use hundi_node::serve::open_files;
 use mimalloc::MiMalloc;
 use std::process::ExitCode;
@@ -20,7 +20,8 @@ static ALLOCATOR: MiMalloc = MiMalloc;
 fn main() -> ExitCode {
     // Raise the open file limit: a journal can have more segments than the default allows.
     open_files();
-    match parse_grouped::<Args>(cli::GROUPS) {
+    let words = cli::account_arg::join_groups(std::env::args_os());
+    match parse_grouped_from::<Args>(cli::GROUPS, words) {
         Ok(args) => finish("hundi-gateway", args.json, cli::execute(args)),
         Err(exit) => exit,
     }

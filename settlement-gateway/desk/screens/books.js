@@ -15,12 +15,12 @@ import { Table } from "/desk/table.js";
 import { addDays, begins, weekday } from "/desk/when.js";
 import { has, money, say } from "/desk/words.js";
 
-function Balance({ currency, held }) {
+function Balance({ currency, held, sides }) {
   const sum = (minor) => money(minor, currency);
-  const kinds = Object.entries(held.accounts).map(([id, minor]) => ({ id, minor }));
+  const kinds = Object.entries(sides.accounts).map(([id, row]) => ({ id, ...row }));
   const columns = [
     { name: say("accounts-of"), kind: "main", show: ({ id }) => html`${say(has(`kind-${id}`) ? `kind-${id}` : id)} <span class="soft small">${id}</span>` },
-    { name: say("holds"), kind: "sum", show: ({ minor }) => sum(minor) },
+    ...["debit", "credit"].map((side) => ({ name: say(`side-${side}`), kind: "sum named", show: (it) => it[`${side}_minor`] > 0 && sum(it[`${side}_minor`]) })),
   ];
   const numbers = [...new Set([held.due_to, held.due_from].flatMap((it) => Object.keys(it ?? {})))].map((id) => ({ id }));
   const banks = [
@@ -30,7 +30,7 @@ function Balance({ currency, held }) {
   ];
   const state = html`<span class=${held.balanced ? "sure" : "wrong"}>${say(held.balanced ? "balanced" : "not-balanced", { sum: sum(held.sum) })}</span>`;
   return html`<section class="card"><h2>${currency} ${state}</h2>
-    <${Table} label=${currency} rows=${kinds} columns=${columns} empty="" plain foot=${{ id: "sum", minor: held.sum }} />
+    <${Table} label=${currency} rows=${kinds} columns=${columns} empty="" plain foot=${{ id: "sum", ...sides.total }} />
     ${numbers.length > 0 && html`<h3>${say("between-banks")}</h3><${Table} label=${say("between-banks")} rows=${numbers} columns=${banks} plain />`}
     <p class="buttons"><${Offer} kind="provision" currency=${currency} /><${Offer} kind="take_back" currency=${currency} /></p></section>`;
 }
@@ -38,7 +38,7 @@ function Balance({ currency, held }) {
 function Trial({ place }) {
   const { day } = place.query;
   const asked = useData(at(["books"], { at: day && begins(addDays(day, 1)) - 1 }));
-  const sheets = ({ currencies }) => Object.entries(currencies).map(([currency, held]) => html`<${Balance} key=${currency} currency=${currency} held=${held} />`);
+  const sheets = ({ currencies, columns }) => Object.entries(currencies).map(([currency, held]) => html`<${Balance} key=${currency} currency=${currency} held=${held} sides=${columns[currency]} />`);
   return html`<${Filter}><${Day} label=${say("as-it-was")} value=${day} change=${(day) => refine(place.path, { day })} /></${Filter}>
     ${given(asked, (books) => html`${day && html`<p class="soft">${say("end-of-day", { day: weekday(day) })}</p>`}<div class="pair">${sheets(books)}</div>`)}`;
 }

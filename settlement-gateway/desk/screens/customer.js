@@ -1,7 +1,8 @@
 // One customer: what is held, and everything that can be done, each a tap away.
 
 import { html } from "/page/vendor/preact.js";
-import { to } from "/desk/address.js";
+import { at, to } from "/desk/address.js";
+import { useData } from "/desk/data.js";
 import { Details, useDetails } from "/desk/details.js";
 import { Devices } from "/desk/devices.js";
 import { apart } from "/desk/find.js";
@@ -11,6 +12,7 @@ import { Do, Facts, Moment, Offer, Tabs, Title, given } from "/desk/parts.js";
 import { Payments } from "/desk/payments.js";
 import { holdings } from "/desk/purse.js";
 import { Refusals } from "/desk/refusals.js";
+import { CashDebts } from "/desk/receipt.js";
 import { Risk } from "/desk/risk.js";
 import { CallsOf } from "/desk/screens/calls.js";
 import { DeedList } from "/desk/screens/deeds.js";
@@ -26,8 +28,10 @@ function Deeds({ owner, paused }) {
   const { account, name, closed, shop } = owner;
   const button = (kind, about) => html`<${Offer} kind=${kind} account=${account} ...${about} />`;
   const guardian = html`<${GuardianDeeds} owner=${owner} />`;
+  const debts = useData(owner.owes_minor > 0 ? at(["cash-debts"], { account }) : null, EVERY_MS).data?.debts ?? [];
+  const hasOtherDebt = owner.owes_minor > debts.reduce((sum, it) => sum + it.owed_minor, 0);
   if (closed) return html`<p class="note">${say("account-closed")} <${Moment} at=${closed} /></p><p class="buttons">${guardian}</p>`;
-  return html`<div class="buttons">${button("accounts-fund")}${button("withdraw")}${button("transfer")}${owner.owes_minor > 0 && [button("recover"), button("write_off")]}
+  return html`<${CashDebts} debts=${debts} /><div class="buttons">${button("accounts-fund")}${button("withdraw")}${button("transfer")}${hasOtherDebt && [button("recover"), button("write_off")]}
     <details class="more"><summary>${say("more-deeds")}</summary><p class="buttons">${button("accounts-name", { name })}${button("accounts-links")}${button("accounts-close")}${button(shop ? "accounts-uncheck" : "accounts-check")}${guardian}
       ${!paused && button("accounts-pause")}<${Do} href=${to(["journal"], { account, from: `${today().slice(0, 7)}-01`, to: today() })}>${say("in-journal")}</${Do}></p></details></div>`;
 }

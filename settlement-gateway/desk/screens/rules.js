@@ -39,7 +39,9 @@ export const Comparison = ({ parts: { model } }) => html`<${Slow} path=${at(["ri
   draw=${({ more, less }) => html`<p class="note">${say("compared", { more: number(more), less: number(less) })}</p>`} />`;
 
 export function Rules() {
-  const change = ({ text, ...rule }) => html`<${Do} href=${to(["do", "risk-rule"], rule)}>${say("change-rule")}</${Do}>`;
+  const form = (it) => (it.rule === "large" ? to(["do", "risk-large"], { action: it.action, above: it.above }) : to(["do", "risk-rule"], it));
+  const listed = ({ rules, large }) => (large ? [...rules, { ...large, rule: "large" }] : rules);
+  const change = ({ text, ...rule }) => html`<${Do} href=${form(rule)}>${say("change-rule")}</${Do}>`;
   const rules = [
     { name: say("field-rule"), kind: "main", show: (it) => html`<b>${say(`rule-${it.rule}`)}</b><br /><span class="soft small">${sentence(it.text)}</span>` },
     { name: say("state"), show: ({ action }) => html`<span class=${action === "off" ? "soft" : "sure"}>${say(`action-${action}`)}</span>` },
@@ -52,7 +54,7 @@ export function Rules() {
     { name: say("can-do"), show: ({ model }) => (model === used ? html`<span class="sure">● ${say("in-use")}</span>` : html`<${Do} href=${to(["do", "risk-use"], { model })}>${say("deed-risk-use")}</${Do}>`) },
   ];
   return html`<${Title} text=${say("screen-rules")} /><p class="soft">${say("about-rules")}</p>
-    ${given(useData(at(["risk"])), (policy) => html`<${Table} label=${say("screen-rules")} rows=${policy.rules.map((it) => ({ ...it, id: it.rule }))} columns=${rules} plain />
+    ${given(useData(at(["risk"])), (policy) => html`<${Table} label=${say("screen-rules")} rows=${listed(policy).map((it) => ({ ...it, id: it.rule }))} columns=${rules} plain />
       <h2>${say("models")}</h2><p class="soft">${say("about-models")}</p>
       <${Table} label=${say("models")} rows=${[{ model: 0 }, ...policy.models].map((it) => ({ ...it, id: it.model }))} columns=${models(policy.model)} plain />`)}`;
 }

@@ -19,7 +19,8 @@ pub struct Payment {
     pub minor: u64,
     /// The payee's account.
     pub to: [u8; 16],
-    /// Whether the payee was credited. If not, the payment counts only for the `velocity` rule.
+    /// Whether the payee was credited. If not, the payment counts only for `velocity` and in
+    /// the daily total per payee.
     pub has_arrived: bool,
     /// The payment's channel and identifier.
     pub by: PaymentSource,

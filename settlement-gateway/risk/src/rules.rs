@@ -1,5 +1,7 @@
 //! Fraud rules that hold or refuse individual payments.
 
+mod totals;
+
 use crate::DAY;
 use crate::card::{Card, Score};
 use crate::life::{HistorySnapshot, Payment};
@@ -9,8 +11,6 @@ use utoipa::ToSchema;
 
 /// The longest payment history that any rule needs, in seconds.
 pub const HORIZON: u64 = 90 * DAY;
-/// Minimum number of recent payments for the `amount` rule to apply.
-const USUAL_FROM: u64 = 3;
 
 /// The condition that a fraud rule tests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
@@ -19,11 +19,12 @@ const USUAL_FROM: u64 = 3;
 pub enum Kind {
     /// More payments within an hour than the threshold.
     Velocity,
-    /// The amount exceeds the threshold times the payer's 30-day mean.
+    /// The amount exceeds the threshold times the payer's 30-day mean. With a threshold of 0, this
+    /// is the `large` rule, which matches every amount over `above`.
     Amount,
     /// The bank's local hour is between the threshold and `until`.
     Hour,
-    /// The payee was not paid within the threshold number of days.
+    /// The payee was not paid a comparable amount within the threshold number of days.
     NewPayee,
     /// One of the account's devices double-spent within the threshold number of days.
     Contradicted,
@@ -114,7 +115,8 @@ pub struct Rule {
     /// For `hour`: the exclusive end of the time window.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<u8>,
-    /// Payments up to this amount, in major units, are exempt.
+    /// Payments up to this amount, in major units, are exempt until they add up to more for one
+    /// payee within 24 hours.
     pub above: u32,
 }
 
@@ -155,13 +157,49 @@ impl Rule {
         }
     }
 
+    /// The default `large` rule, which matches by amount alone. It is a form of `amount`, so that
+    /// older gateways and clients can read its matches, but is configured separately.
+    pub const LARGE: Self = Self {
+        rule: Kind::Amount,
+        action: Action::Off,
+        threshold: 0.0,
+        until: None,
+        above: 10_000,
+    };
+
+    /// Whether this is a configuration of [`Rule::LARGE`].
+    pub fn is_large(&self) -> bool {
+        self.rule == Kind::Amount && self.threshold == 0.0
+    }
+
+    /// Returns the name under which the rule is configured.
+    pub fn name(&self) -> &'static str {
+        if self.is_large() { "large" } else { self.rule.name() }
+    }
+
+    /// Returns the seconds of history needed to judge a payment that is not exempt.
+    pub fn horizon(&self) -> u64 {
+        if self.is_large() { 0 } else { self.rule.horizon() }
+    }
+
+    /// Whether `above` exempts the payment. This needs a day of history: smaller payments to one
+    /// payee add up, so that splitting does not evade the rule.
+    pub fn exempts(&self, before: &HistorySnapshot, payment: &Payment) -> bool {
+        let above = self.above_minor(before);
+        totals::with_parts(before, payment, 0..=above) <= above
+    }
+
+    fn above_minor(&self, before: &HistorySnapshot) -> u64 {
+        u64::from(self.above).saturating_mul(before.life.unit)
+    }
+
     /// Validates the threshold and the end hour.
     ///
     /// # Errors
     /// Returns a message that describes the valid values.
     pub fn check(&self) -> Result<(), String> {
         let (name, (_, allowed, what)) = (self.rule.name(), self.rule.thresholds());
-        if !allowed.contains(&self.threshold)
+        if !allowed.contains(&self.threshold) && !self.is_large()
             || what.contains("whole") && self.threshold.fract() != 0.0
         {
             return Err(format!(
@@ -185,6 +223,7 @@ impl Rule {
         let Self { threshold, above, .. } = *self;
         let what = match self.rule {
             Kind::Velocity => format!("more than {threshold} payments in an hour"),
+            Kind::Amount if self.is_large() => "any payment".to_owned(),
             Kind::Amount => format!("more than {threshold} times the payer's mean"),
             Kind::Hour => format!("from {threshold}:00 until {}:00", self.until.unwrap_or(0)),
             Kind::NewPayee => format!("to a payee not paid in {threshold} days"),
@@ -199,7 +238,7 @@ impl Rule {
     pub fn met(&self, attempt: &Attempt) -> Option<RuleMatch> {
         let (Attempt { before, payment, hour, kilometres, card }, threshold) =
             (*attempt, self.threshold);
-        if payment.minor <= u64::from(self.above).saturating_mul(before.life.unit) {
+        if self.exempts(&before, payment) {
             return None;
         }
         let days = threshold as u64 * DAY;
@@ -208,13 +247,10 @@ impl Rule {
                 let count = before.last(3_600).len() + 1;
                 (count > threshold as usize).then(|| format!("{count} payments within an hour"))
             }
+            Kind::Amount if self.is_large() => Some("a large amount to one payee".to_owned()),
             Kind::Amount => {
-                let (count, mean) = before.monthly_count_and_mean();
-                let most = u128::from(mean) * (threshold * 1_000.0).round() as u128 / 1_000;
-                let is_much = count >= USUAL_FROM && u128::from(payment.minor) > most;
-                is_much.then(|| {
-                    format!("{} times the usual sum", (payment.minor + mean / 2) / mean.max(1))
-                })
+                totals::unusual_multiple(&before, payment, (threshold * 1_000.0).round() as u64)
+                    .map(|it| format!("{it} times the usual sum"))
             }
             Kind::Hour => {
                 let (from, until) = (threshold as u8, self.until?);
@@ -226,9 +262,8 @@ impl Rule {
                 is_in.then(|| format!("paid between {from}:00 and {until}:00"))
             }
             Kind::NewPayee => {
-                let is_known =
-                    before.last(days).iter().rev().any(|it| it.has_arrived && it.to == payment.to);
-                (!is_known).then(|| "a new payee".to_owned())
+                totals::is_new_payee(&before, payment, days, self.above_minor(&before))
+                    .then(|| "a new payee".to_owned())
             }
             Kind::Contradicted => {
                 let has =
@@ -317,7 +352,7 @@ mod tests {
             meets(Rule::usual(Kind::NewPayee), &after(vec![before]), minor, 12, None)
         };
         assert_eq!([is_new(held, 100_000), is_new(held, 100_001)], [false, true]);
-        assert_eq!([89, 90].map(|days| is_new(paid(days * DAY, 1), 100_001)), [false, true]);
+        assert_eq!([89, 90].map(|days| is_new(paid(days * DAY, 50_000), 100_001)), [false, true]);
     }
 
     #[test]

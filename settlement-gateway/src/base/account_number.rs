@@ -10,6 +10,7 @@ pub(crate) use index::AccountNumberIndex;
 
 use hundi_journal::account::CustomerId;
 use hundi_node::money::plain_digit;
+use hundi_node::pasted::pasted_whole;
 use std::fmt;
 
 /// The lowest account number. Numbers start with 1 to 8, so that they cannot be confused with phone
@@ -49,11 +50,21 @@ impl AccountNumber {
     /// Parses user input, ignoring spaces and hyphens. Returns `None` unless it has twelve digits
     /// and a valid check digit.
     pub(crate) fn parse(text: &str) -> Option<Self> {
-        let is_between = |letter: &char| letter.is_whitespace() || *letter == '-';
-        let digits: String = text.chars().filter(|it| !is_between(it)).map(plain_digit).collect();
-        let is_well_formed = digits.len() == DIGITS && digits.bytes().all(|it| it.is_ascii_digit());
-        (is_well_formed && damm_checksum(&digits) == 0)
-            .then(|| digits[..DIGITS - 1].parse().ok().map(Self))?
+        let digits =
+            Self::typed_digits(text).filter(|it| it.len() == DIGITS && damm_checksum(it) == 0)?;
+        digits[..DIGITS - 1].parse().ok().map(Self)
+    }
+
+    /// Whether `text` seems meant as an account number, even if it is mistyped.
+    pub(crate) fn resembles(text: &str) -> bool {
+        Self::typed_digits(text).is_some_and(|it| it.len().abs_diff(DIGITS) <= 2)
+    }
+
+    fn typed_digits(text: &str) -> Option<String> {
+        let is_dash = |it: &char| matches!(it, '-' | '\u{2010}'..='\u{2015}');
+        let digits: String =
+            pasted_whole(text).chars().filter(|it| !is_dash(it)).map(plain_digit).collect();
+        digits.bytes().all(|it| it.is_ascii_digit()).then_some(digits)
     }
 
     /// Returns all twelve digits, without spaces.

@@ -6,6 +6,11 @@ use hundi_ledger::record::checkpoint::Outcome;
 use hundi_node::pages::WALLET;
 use std::time::{Duration, UNIX_EPOCH};
 
+/// Whether `text` is a 12-digit account number with a valid check digit.
+pub fn is_account_number(text: &str) -> bool {
+    super::account_number::AccountNumber::parse(text).is_some()
+}
+
 /// Formats Unix seconds as an RFC 3339 timestamp in UTC.
 pub fn show_moment(at: u64) -> String {
     let time = UNIX_EPOCH.checked_add(Duration::from_secs(at));

@@ -1,5 +1,6 @@
 //! Account commands (`account`) and manual postings (`operate`).
 
+use super::account_arg;
 use super::books::show_signed;
 use super::grants::parse_author;
 use super::moment::{TimeSpan, parse_moment};
@@ -15,6 +16,7 @@ use hundi_gateway::dto::accounts::{
     OperationKind, OperationRequest, OperationResponse, PastBalance, Rename, Statement,
     StatementLine,
 };
+use hundi_gateway::dto::cash::{CashReceipt, CorrectCash};
 use hundi_ledger::money::Currency;
 use hundi_node::client::Client;
 use hundi_node::command_line::{Failure, Report};
@@ -44,7 +46,8 @@ pub(crate) enum AccountCommand {
     },
     /// Deposit money into an account.
     Fund {
-        /// The account's ID, as `account list` shows it.
+        /// The account's ID or 12-digit number.
+        #[arg(value_parser = account_arg::parse)]
         account: String,
         /// Amount in major units, such as 500 or 12.50.
         amount: String,
@@ -56,9 +59,27 @@ pub(crate) enum AccountCommand {
         #[command(flatten)]
         why: AuditReason,
     },
+    /// Correct the amount of a deposit or withdrawal.
+    ///
+    /// If the balance does not cover the difference, the rest is collected as money arrives.
+    Correct {
+        /// The account's ID or 12-digit number.
+        #[arg(value_parser = account_arg::parse)]
+        account: String,
+        /// The transaction's reference, as `account statement` shows it.
+        transaction: String,
+        /// The correct amount in major units; 0 reverses the transaction.
+        amount: String,
+        /// Description to show on the customer's statement.
+        #[arg(long, value_name = "TEXT")]
+        memo: Option<String>,
+        #[command(flatten)]
+        why: AuditReason,
+    },
     /// Show an account.
     Show {
-        /// The account's ID, as `account list` shows it.
+        /// The account's ID or 12-digit number.
+        #[arg(value_parser = account_arg::parse)]
         account: String,
         /// Show the balance as at this time: 2026-12-18 or 2026-12-18T12:30:00Z
         #[arg(long, value_name = "TIME", value_parser = parse_moment)]
@@ -66,7 +87,8 @@ pub(crate) enum AccountCommand {
     },
     /// List an account's balance changes, newest first.
     Statement {
-        /// The account's ID, as `account list` shows it.
+        /// The account's ID or 12-digit number.
+        #[arg(value_parser = account_arg::parse)]
         account: String,
         /// Start of the period: 2026-12-20 or 2026-12-20T18:30:00Z
         #[arg(long, value_name = "TIME", value_parser = parse_moment)]
@@ -85,7 +107,8 @@ pub(crate) enum AccountCommand {
     ///
     /// Use `payment ID` for the details of one payment.
     Payments {
-        /// The account's ID, as `account list` shows it.
+        /// The account's ID or 12-digit number.
+        #[arg(value_parser = account_arg::parse)]
         account: String,
         /// List only payments of this amount, in major units.
         #[arg(long)]
@@ -112,7 +135,8 @@ pub(crate) enum AccountCommand {
     },
     /// Save a customer statement as PDF, XLSX, CSV or camt.053.
     Save {
-        /// The account's ID, as `account list` shows it.
+        /// The account's ID or 12-digit number.
+        #[arg(value_parser = account_arg::parse)]
         account: String,
         /// Output file. Its name selects the period and format: 2026-12.pdf, 2026.xlsx or
         /// 2026-12-01_2026-12-15.csv. Use .xml for camt.053.
@@ -120,7 +144,8 @@ pub(crate) enum AccountCommand {
     },
     /// Change a customer's name.
     Rename {
-        /// The account's ID, as `account list` shows it.
+        /// The account's ID or 12-digit number.
+        #[arg(value_parser = account_arg::parse)]
         account: String,
         /// The new name.
         name: String,
@@ -129,7 +154,8 @@ pub(crate) enum AccountCommand {
     },
     /// Close an empty account permanently.
     Close {
-        /// The account's ID, as `account list` shows it.
+        /// The account's ID or 12-digit number.
+        #[arg(value_parser = account_arg::parse)]
         account: String,
         #[command(flatten)]
         why: AuditReason,
@@ -151,6 +177,7 @@ pub(crate) enum AccountCommand {
     /// account as a payee.
     Link {
         /// Number of the first account.
+        #[arg(value_parser = account_arg::parse)]
         account: String,
         /// Number of the related account.
         other: String,
@@ -258,6 +285,19 @@ pub(super) fn execute(client: &Client, command: AccountCommand) -> Result<Report
             let Report { text, .. } = account_report(&account)?;
             let paid_in = show(amount.minor(), currency);
             Ok(Report::answered(format!("paid in  {paid_in}\n{text}"), &account))
+        }
+        AccountCommand::Correct { account, transaction: of, amount, memo, why } => {
+            let currency = currency_of(client, &account)?;
+            let corrected_minor = parse_amount(&amount, currency).map_err(Failure::usage)?.minor();
+            let body = CorrectCash { of, corrected_minor, memo, reference: None };
+            let receipt: CashReceipt =
+                why.attach_to(client).post(&format!("/v1/accounts/{account}/correct"), &body)?;
+            let mut shown = format!("corrected to {}\n", show(corrected_minor, currency));
+            if receipt.owed_minor > 0 {
+                let owed = show(receipt.owed_minor, currency);
+                shown += &format!("{owed} is still owed, and is collected as money arrives\n");
+            }
+            Ok(Report::answered(shown, &receipt))
         }
         AccountCommand::Show { account, at: Some(at) } => {
             let part = format!("?at={}", at.last);
@@ -379,7 +419,7 @@ pub(super) fn currency_of(client: &Client, account: &str) -> Result<Currency, Fa
     parse_currency(&get(client, account)?.currency).map_err(Failure::lacks)
 }
 
-fn get(client: &Client, account: &str) -> Result<Account, Failure> {
+pub(super) fn get(client: &Client, account: &str) -> Result<Account, Failure> {
     get_subresource(client, account, "")
 }
 
@@ -388,15 +428,7 @@ fn get_subresource<T: DeserializeOwned>(
     account: &str,
     part: &str,
 ) -> Result<T, Failure> {
-    let account = &hundi_node::pasted::without_dashes(account);
-    // Allow only alphanumeric input into the URL path.
-    if !account.bytes().all(|byte| byte.is_ascii_alphanumeric()) || account.is_empty() {
-        let error = anyhow!(
-            "{} is not an account: give the number that `account open` printed",
-            quoted(account)
-        );
-        return Err(Failure::usage(error));
-    }
+    let account = account_arg::parse(account).map_err(|it| Failure::usage(anyhow!(it)))?;
     Ok(client.get(&format!("/v1/accounts/{account}{part}"))?)
 }
 
@@ -420,7 +452,7 @@ fn statement(statement: &Statement) -> Result<Report, Failure> {
         let at = show_moment(*at);
         let (change, balance) =
             (show_signed(*change_minor, currency), show_signed(*balance_minor, currency));
-        shown += &format!("{at}  {what:<9}  {change:>18}  {balance:>18}  {of}\n");
+        shown += &format!("{at}  {what:<9}  {change:>18}  {balance:>18}\n  {of}\n");
     }
     if let Some(next) = statement.next {
         shown += &format!("for more, add --before {next}\n");
@@ -435,10 +467,15 @@ fn account_report(account: &Account) -> Result<Report, Failure> {
         let stopped = if account.frozen.contains(author) { " (stopped)" } else { "" };
         format!("{author}{stopped}{label}")
     };
+    let owes = match account.owes_minor {
+        0 => String::new(),
+        minor => format!("owes     {}\n", show(minor, currency)),
+    };
     let devices = account.devices.iter().map(device).collect::<Vec<_>>().join("\n         ");
     let shown = format!(
-        "account  {}\nname     {}\nbalance  {}\npending  {}\nreserved {}\ndevices  {}\n",
+        "account  {}\nnumber   {}\nname     {}\nbalance  {}\npending  {}\nreserved {}\n{owes}devices  {}\n",
         account.account,
+        account.number,
         account.name,
         show(account.balance_minor, currency),
         show(account.pending_minor, currency),

@@ -9,7 +9,7 @@ use hundi_api::Done;
 use hundi_gateway::bank::archiver::load;
 use hundi_gateway::base::format::show_moment;
 use hundi_gateway::dto::accounts::{Account, Accounts};
-use hundi_gateway::dto::books::{Audit, Books};
+use hundi_gateway::dto::books::{Audit, Books, BooksReport};
 use hundi_gateway::dto::entries::SubmitResponse;
 use hundi_gateway::dto::status::{Fault, FaultRecord, Resume, Status};
 use hundi_gateway::dto::upgrade::Upgrade;
@@ -70,10 +70,10 @@ pub(super) fn audit(home: &Home, args: SettingsArgs) -> Result<Report, Failure> 
         audit.events, audit.transactions, audit.entries, audit.settled, audit.head,
     );
     for finding in &audit.findings {
-        shown += &format!("FOUND        {finding}\n");
+        shown += &paragraph("FOUND        ", finding);
     }
     shown += if audit.ok {
-        "audit passed: settled within limits (I3), balanced (I4), each entry at most once (I5)\n"
+        "audit passed: within limits (I3), balanced (I4), nothing settled twice (I5)\n"
     } else {
         "audit FAILED\n"
     };
@@ -148,21 +148,26 @@ pub(super) fn books(client: &Client, at: Option<TimeSpan>) -> Result<Report, Fai
         Some(at) => client.patient().get(&format!("/v1/books?at={}", at.last))?,
         None => client.get("/v1/books")?,
     };
-    let mut shown = String::new();
-    for (code, balance) in &books.currencies {
+    let (report, mut shown) = (BooksReport::from(books), String::new());
+    let line = |name: &str, debit: &str, credit: &str| {
+        format!("{name:<24}{debit:>24}{credit:>24}").trim_end().to_owned() + "\n"
+    };
+    for (code, columns) in &report.columns {
         let currency = parse_currency(code).map_err(Failure::lacks)?;
-        for (kind, held) in &balance.accounts {
-            shown += &format!("{kind:<24}{:>20}\n", show_signed(*held, currency));
+        let cell = |minor| if minor == 0 { String::new() } else { show_signed(minor, currency) };
+        shown += &line(code, "debit", "credit");
+        let rows = columns.accounts.iter().map(|(kind, row)| (kind.as_str(), row));
+        for (name, row) in rows.chain([("sum", &columns.total)]) {
+            shown += &line(name, &cell(row.debit_minor), &cell(row.credit_minor));
         }
-        let sum = show_signed(balance.sum, currency);
-        let balanced = if balance.balanced { "" } else { "  NOT BALANCED" };
-        shown += &format!("{:<24}{sum:>20}{balanced}\n\n", "sum");
+        let is_balanced = columns.total.debit_minor == columns.total.credit_minor;
+        shown += if is_balanced { "\n" } else { "NOT BALANCED\n\n" };
     }
     shown += &match at {
         Some(at) => format!("as at        {}\n", show_moment(at.last)),
-        None => format!("journal hash {}\n", books.head.as_deref().unwrap_or("-")),
+        None => format!("journal hash {}\n", report.books.head.as_deref().unwrap_or("-")),
     };
-    Ok(Report::answered(shown, &books))
+    Ok(Report::answered(shown, &report))
 }
 
 /// Formats a signed amount in major units.
@@ -333,7 +338,14 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
 pub(super) fn resume(client: &Client, lost: Option<u32>) -> Result<Report, Failure> {
     let before: Status = client.get("/v1/status")?;
     let done: Done = client.post("/v1/resume", &Resume { lost })?;
-    let mut report = Report::answered("signing has resumed\n", &done);
+    let was_stopped = before.stopped || before.newer.is_some();
+    let shown = if was_stopped {
+        "signing has resumed\n"
+    } else {
+        "nothing to resume: the bank was not stopped\n"
+    };
+    let mut report = Report::answered(shown, &done);
+    report.json["resumed"] = json!(was_stopped);
     if let Some(until) = before.known_until.map(show_moment) {
         report.text += &paragraph(
             "",

@@ -34,7 +34,7 @@ pub(crate) enum GrantCommand {
 /// Arguments of `grant issue`.
 #[derive(Debug, Args)]
 pub(crate) struct IssueArgs {
-    /// The account's ID, as `account list` shows it.
+    /// The account's ID or 12-digit number.
     account: String,
     /// Author ID of the device, as printed by `hundi id`.
     #[arg(long)]

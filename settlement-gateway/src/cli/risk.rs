@@ -3,18 +3,19 @@
 mod models;
 mod reviews;
 
+use super::account_arg;
 use super::why::AuditReason;
 use anyhow::anyhow;
 use clap::{Args, Subcommand};
 use hundi_gateway::dto::grants::Device;
 use hundi_gateway::dto::limits::{Limits, SetLimit};
-use hundi_gateway::dto::risk::{ChangeRule, Policy, Risk, SetPlace, SetRule, Trial, TrialCount};
-use hundi_journal::account::CustomerId;
+use hundi_gateway::dto::risk::{
+    ChangeRule, Risk, RiskSettings, SetPlace, SetRule, Trial, TrialCount,
+};
 use hundi_node::client::Client;
 use hundi_node::command_line::{Failure, Report, paragraph};
 use hundi_node::money::{parse_currency, show};
-use hundi_node::pasted;
-use hundi_risk::rules::{Action, Kind};
+use hundi_risk::rules::{Action, Kind, Rule};
 use serde_json::json;
 use std::path::PathBuf;
 
@@ -22,17 +23,17 @@ use std::path::PathBuf;
 pub(crate) enum RiskCommand {
     /// Show an account's risk score, factors and offline limit.
     Show {
-        /// The account's ID, as `account list` shows it.
-        #[arg(value_parser = pasted::parse::<CustomerId>)]
-        account: CustomerId,
+        /// The account's ID or 12-digit number.
+        #[arg(value_parser = account_arg::parse)]
+        account: String,
     },
     /// Switch manual offline limits to score-based limits.
     ///
     /// Phones without a limit are left unchanged.
     Follow {
         /// Numbers of the accounts to switch.
-        #[arg(required_unless_present = "all", value_name = "ACCOUNT", value_parser = pasted::parse::<CustomerId>)]
-        accounts: Vec<CustomerId>,
+        #[arg(required_unless_present = "all", value_name = "ACCOUNT", value_parser = account_arg::parse)]
+        accounts: Vec<String>,
         /// Switch all accounts.
         #[arg(long, conflicts_with = "accounts")]
         all: bool,
@@ -56,8 +57,8 @@ pub(crate) enum RiskCommand {
     /// Set a shop's location for the payer-distance fraud rule and spending policies.
     Place {
         /// The shop's account.
-        #[arg(value_parser = pasted::parse::<CustomerId>)]
-        account: CustomerId,
+        #[arg(value_parser = account_arg::parse)]
+        account: String,
         /// Latitude and longitude, as in 12.9716,77.5946; or `none`.
         #[arg(required = true, num_args = 1..=4, allow_hyphen_values = true)]
         place: Vec<String>,
@@ -65,16 +66,16 @@ pub(crate) enum RiskCommand {
     /// Show or set a shop's merchant category, which spending policies check.
     Category {
         /// The shop's account.
-        #[arg(value_parser = pasted::parse::<CustomerId>)]
-        account: CustomerId,
+        #[arg(value_parser = account_arg::parse)]
+        account: String,
         /// A four-digit ISO 18245 code, a group such as `education`, or `none`.
         mcc: Option<String>,
     },
     /// List open reviews: held payments, disputes and flags.
     Reviews {
         /// List this account's reviews instead, including closed ones.
-        #[arg(value_parser = pasted::parse::<CustomerId>)]
-        account: Option<CustomerId>,
+        #[arg(value_parser = account_arg::parse)]
+        account: Option<String>,
     },
     /// Record a dispute against an account.
     ///
@@ -124,12 +125,12 @@ pub(crate) enum RiskCommand {
     },
 }
 
-#[derive(Debug, Args)]
+#[derive(Clone, Copy, Debug, Args)]
 pub(crate) struct RuleArgs {
     /// Fraud rule: velocity, amount, hour, new_payee, contradicted (a recent double spend),
-    /// distance or score.
+    /// distance, score or large (any payment over --above).
     #[arg(value_parser = parse_rule)]
-    rule: Kind,
+    rule: Rule,
     /// Trigger threshold [default: the current value].
     ///
     /// The unit depends on the rule: payments per hour (velocity), multiple of the payer's 30-day
@@ -141,15 +142,29 @@ pub(crate) struct RuleArgs {
     /// Hour of the day at which the `hour` rule stops matching.
     #[arg(long, value_name = "HOUR")]
     until: Option<u8>,
-    /// Exempt payments up to this amount, in whole major units.
+    /// Exempt payments up to this amount per payee and day, in whole major units.
     #[arg(long, value_name = "AMOUNT", value_parser = |text: &str| text.replace(',', "").parse::<u32>().map_err(|_| "expected a whole number such as 1000"))]
     above: Option<u32>,
 }
 
-fn parse_rule(text: &str) -> Result<Kind, String> {
-    let found =
-        Kind::ALL.into_iter().find(|it| it.name().eq_ignore_ascii_case(&text.replace('-', "_")));
-    found.ok_or_else(|| format!("the rules are {}", Kind::ALL.map(Kind::name).join(", ")))
+impl RuleArgs {
+    fn threshold(&self) -> Result<Option<f64>, Failure> {
+        match (self.rule.is_large(), self.threshold) {
+            (false, given) => Ok(given),
+            (true, None) => Ok(Some(self.rule.threshold)),
+            (true, Some(_)) => {
+                Err(Failure::usage(anyhow!("large has no threshold: give the amount with --above")))
+            }
+        }
+    }
+}
+
+fn parse_rule(text: &str) -> Result<Rule, String> {
+    let all = || Kind::ALL.into_iter().map(Rule::usual).chain([Rule::LARGE]);
+    let found = all().find(|it| it.name().eq_ignore_ascii_case(&text.replace('-', "_")));
+    found.ok_or_else(|| {
+        format!("the rules are {}", Vec::from_iter(all().map(|it| it.name())).join(", "))
+    })
 }
 
 fn parse_action(text: &str) -> Result<Action, &'static str> {
@@ -163,7 +178,9 @@ pub(super) fn execute(client: &Client, command: RiskCommand) -> Result<Report, F
         }
         RiskCommand::Follow { accounts, why, .. } => follow(&why.attach_to(client), &accounts),
         RiskCommand::Rules => Ok(rules(&client.get("/v1/risk")?)),
-        RiskCommand::Rule { rule: RuleArgs { rule, threshold, until, above }, action, why } => {
+        RiskCommand::Rule { rule: args, action, why } => {
+            let (RuleArgs { rule: Rule { rule, .. }, until, above, .. }, threshold) =
+                (args, args.threshold()?);
             let body = ChangeRule { rule, action: Some(action), threshold, until, above };
             Ok(rules(&why.attach_to(client).post("/v1/risk/rule", &body)?))
         }
@@ -231,8 +248,11 @@ fn render(risk: &Risk) -> Result<Report, Failure> {
 }
 
 /// Switches manual limits to score-based limits. An empty `accounts` selects all accounts.
-fn follow(client: &Client, accounts: &[CustomerId]) -> Result<Report, Failure> {
-    let accounts: Vec<String> = accounts.iter().map(CustomerId::to_string).collect();
+fn follow(client: &Client, accounts: &[String]) -> Result<Report, Failure> {
+    let accounts: Vec<String> = accounts
+        .iter()
+        .map(|it| Ok(super::accounts::get(client, it)?.account))
+        .collect::<Result<_, Failure>>()?;
     let mut limits = client.get::<Limits>("/v1/limits")?.limits;
     limits.retain(|it| !it.frozen && (it.limit.by_score || it.limit.limit_minor > 0));
     if let Some(none) =
@@ -271,30 +291,29 @@ fn follow(client: &Client, accounts: &[CustomerId]) -> Result<Report, Failure> {
     Ok(Report::new(shown, json!({ "devices": changed })))
 }
 
-fn rules(policy: &Policy) -> Report {
+fn rules(settings: &RiskSettings) -> Report {
     let line = |SetRule { rule, text }: &SetRule| {
         paragraph(
-            &format!(
-                "{:14}{:8}",
-                rule.rule.name(),
-                json!(rule.action).as_str().unwrap_or_default()
-            ),
+            &format!("{:14}{:8}", rule.name(), json!(rule.action).as_str().unwrap_or_default()),
             text,
         )
     };
-    Report::answered(policy.rules.iter().map(line).collect::<String>(), policy)
+    Report::answered(
+        settings.policy.rules.iter().chain(&settings.large).map(line).collect::<String>(),
+        settings,
+    )
 }
 
 fn backtest(client: &Client, args: &RuleArgs) -> Result<Report, Failure> {
     let given = [
-        ("threshold", args.threshold),
+        ("threshold", args.threshold()?),
         ("until", args.until.map(f64::from)),
         ("above", args.above.map(f64::from)),
     ];
     let query: String =
         given.iter().filter_map(|(name, value)| Some(format!("&{name}={}", (*value)?))).collect();
     let trial: Trial =
-        client.patient().get(&format!("/v1/risk/trial?rule={}{query}", args.rule.name()))?;
+        client.patient().get(&format!("/v1/risk/trial?rule={}{query}", args.rule.rule.name()))?;
     let mut shown = paragraph(&format!("{}: ", args.rule.name()), &trial.rule.text);
     shown += "\nlast 30 days   payments  disputed   matched  of those disputed  accounts\n";
     for (name, counted) in [("online", Some(trial.online)), ("offline", trial.phones)] {

@@ -2,11 +2,11 @@
 //! more often and for longer, and assigns a box: a nearby computer that stores and forwards
 //! payments.
 
+use super::account_arg;
 use super::why::AuditReason;
 use clap::Args;
 use hundi_gateway::dto::accounts::Account;
 use hundi_gateway::dto::villages::{SetVillage, Village};
-use hundi_journal::account::CustomerId;
 use hundi_node::client::Client;
 use hundi_node::command_line::{Failure, Report};
 use serde_json::{Map, json};
@@ -14,8 +14,8 @@ use serde_json::{Map, json};
 #[derive(Debug, Args)]
 pub(crate) struct VillageArgs {
     /// Account numbers. Without other options, shows their offline payment settings.
-    #[arg(required = true, value_name = "ACCOUNT")]
-    accounts: Vec<CustomerId>,
+    #[arg(required = true, value_name = "ACCOUNT", value_parser = account_arg::parse)]
+    accounts: Vec<String>,
     /// Name of the nearby computer that stores and forwards the phones' payments, as printed by
     /// `hundi box`.
     #[arg(long = "box", value_name = "NAME")]

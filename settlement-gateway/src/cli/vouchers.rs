@@ -1,6 +1,7 @@
 //! Voucher commands: issue, print, list, cancel and redeem paper vouchers. A sheet is a batch of
 //! vouchers issued together.
 
+use super::account_arg;
 use super::why::AuditReason;
 use super::{accounts, with_retry_advice};
 use anyhow::{Context, anyhow};
@@ -11,12 +12,10 @@ use hundi_gateway::dto::staff::CurrentStaff;
 use hundi_gateway::dto::vouchers::{
     IssueSheet, PrintSheet, RedeemVoucher, RedeemedVoucher, RedemptionAttempt, Sheet, Sheets, State,
 };
-use hundi_journal::account::CustomerId;
 use hundi_node::client::Client;
 use hundi_node::command_line::{Failure, Report, paragraph};
 use hundi_node::home::replace_private;
 use hundi_node::money::{parse_amount, parse_currency, plain_digit, show};
-use hundi_node::pasted;
 use serde_json::json;
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -28,8 +27,8 @@ pub(crate) enum VoucherCommand {
     /// Vouchers are bearer instruments: any holder can redeem them.
     Issue {
         /// Account that funds the vouchers and is refunded for unredeemed ones.
-        #[arg(value_parser = pasted::parse::<CustomerId>)]
-        account: CustomerId,
+        #[arg(value_parser = account_arg::parse)]
+        account: String,
         /// Number of vouchers.
         #[arg(long, default_value_t = 1, value_name = "N")]
         count: u16,
@@ -57,8 +56,8 @@ pub(crate) enum VoucherCommand {
     /// List voucher sheets that still hold funds.
     List {
         /// List this account's voucher batches (sheets), including those with no funds left.
-        #[arg(value_parser = pasted::parse::<CustomerId>)]
-        account: Option<CustomerId>,
+        #[arg(value_parser = account_arg::parse)]
+        account: Option<String>,
     },
     /// Show who redeemed each voucher on a sheet.
     Show {
@@ -90,8 +89,8 @@ pub(crate) enum VoucherCommand {
     /// Redeem a voucher into an account.
     Take {
         /// Account to credit.
-        #[arg(value_parser = pasted::parse::<CustomerId>)]
-        account: CustomerId,
+        #[arg(value_parser = account_arg::parse)]
+        account: String,
         /// The voucher's short code, or the text of its QR code.
         #[arg(required = true)]
         code: Vec<String>,
@@ -130,7 +129,6 @@ pub(super) fn execute(client: &Client, command: VoucherCommand) -> Result<Report
     let one = |sheet: Sheet| Ok(Report::answered(render(&sheet, &zone)?, &sheet));
     match command {
         VoucherCommand::Issue { account, count, each, last_day, paper, why } => {
-            let account = account.to_string();
             let each_minor = parse_amount(&each, accounts::currency_of(client, &account)?)
                 .map_err(Failure::usage)?
                 .minor();
@@ -164,7 +162,7 @@ pub(super) fn execute(client: &Client, command: VoucherCommand) -> Result<Report
         VoucherCommand::Take { account, code } => {
             let redemption: RedeemedVoucher = client.post(
                 "/v1/vouchers/take",
-                &RedeemVoucher { code: code.join(" "), account: Some(account.to_string()) },
+                &RedeemVoucher { code: code.join(" "), account: Some(account) },
             )?;
             let sum = show(
                 redemption.amount_minor,

@@ -155,7 +155,8 @@ pub struct Account {
     #[serde(default)]
     pub frozen: Vec<String>,
     /// The customer's debt to the bank, in minor units: credit used, plus compensation that the
-    /// bank paid to victims of the customer's double spending.
+    /// bank paid to victims of the customer's double spending. Also includes uncollected cash
+    /// corrections.
     #[serde(default)]
     pub owes_minor: u64,
     /// Staff-assigned device labels, by device ID.

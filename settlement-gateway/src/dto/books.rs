@@ -36,6 +36,59 @@ pub struct TrialBalance {
     pub due_from: BTreeMap<String, i64>,
 }
 
+/// The trial balances, both signed and in debit and credit columns.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+#[non_exhaustive]
+pub struct BooksReport {
+    /// The signed balances: credits are positive.
+    #[serde(flatten)]
+    pub books: Books,
+    /// The same balances in columns, by currency.
+    pub columns: BTreeMap<String, TrialColumns>,
+}
+
+impl From<Books> for BooksReport {
+    fn from(books: Books) -> Self {
+        let columns = books.currencies.iter().map(|(code, it)| (code.clone(), it.into())).collect();
+        Self { books, columns }
+    }
+}
+
+/// One currency's trial balance in debit and credit columns.
+#[derive(Clone, Debug, Default, Serialize, ToSchema)]
+#[non_exhaustive]
+pub struct TrialColumns {
+    /// The balance of each kind of ledger account.
+    pub accounts: BTreeMap<String, DebitCredit>,
+    /// The column totals, which are equal if the books balance.
+    pub total: DebitCredit,
+}
+
+impl From<&TrialBalance> for TrialColumns {
+    fn from(balance: &TrialBalance) -> Self {
+        let Self { mut accounts, mut total } = Self::default();
+        for (kind, &minor) in &balance.accounts {
+            let row = DebitCredit {
+                debit_minor: minor.saturating_neg().max(0),
+                credit_minor: minor.max(0),
+            };
+            total.debit_minor = total.debit_minor.saturating_add(row.debit_minor);
+            total.credit_minor = total.credit_minor.saturating_add(row.credit_minor);
+            accounts.insert(kind.clone(), row);
+        }
+        Self { accounts, total }
+    }
+}
+
+/// A row of a trial balance. Neither amount is negative.
+#[derive(Clone, Copy, Debug, Default, Serialize, ToSchema)]
+pub struct DebitCredit {
+    /// The debit balance, in minor units.
+    pub debit_minor: i64,
+    /// The credit balance, in minor units.
+    pub credit_minor: i64,
+}
+
 /// The result of a journal audit.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Audit {

@@ -100,6 +100,38 @@ pub struct TillSheet {
     pub cash: Vec<Cash>,
 }
 
+/// A till with its cash transactions and blind counts.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct TillReport {
+    #[serde(flatten)]
+    pub(crate) sheet: TillSheet,
+    /// The blind counts, oldest first.
+    pub(crate) blind_counts: Vec<BlindCount>,
+}
+
+/// A request to record a blind count.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct NewBlindCount {
+    /// The cash counted, in minor units.
+    pub(crate) counted_minor: u64,
+}
+
+/// A count that was entered before the expected cash was shown. It cannot be changed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub(crate) struct BlindCount {
+    /// When the cash was counted, in Unix seconds.
+    pub(crate) at: u64,
+    /// The login of the staff member who counted.
+    pub(crate) by: String,
+    /// The number of cash transactions in the till at the time.
+    pub(crate) transactions: u64,
+    /// The cash counted, in minor units.
+    pub(crate) counted_minor: u64,
+    /// The cash surplus, in minor units. A shortage is negative.
+    pub(crate) difference_minor: i64,
+}
+
 /// A cash deposit or withdrawal, as shown on its receipt.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Cash {
@@ -126,6 +158,18 @@ pub struct Cash {
     /// Corrections to the amount, oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub corrections: Vec<Correction>,
+}
+
+/// A cash transaction, with the debt that its correction has left.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct CashReceipt {
+    /// The transaction.
+    #[serde(flatten)]
+    pub cash: Cash,
+    /// The part of a correction that the balance has not covered yet, in minor units.
+    #[serde(default)]
+    pub owed_minor: u64,
 }
 
 /// A correction to a cash transaction.

@@ -126,6 +126,27 @@ pub struct Policy {
     pub models: Vec<Model>,
 }
 
+/// The risk policy, with the rule for large payments.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct RiskSettings {
+    /// The scoring model, limit tiers and other rules.
+    #[serde(flatten)]
+    pub policy: Policy,
+    /// The rule that matches by amount alone. Absent at older gateways.
+    pub large: Option<SetRule>,
+}
+
+/// A request to update the rule for large payments. Omitted fields are unchanged.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ChangeLargeRule {
+    /// The action to take on a matching payment.
+    pub(crate) action: Option<Action>,
+    /// The most that one payee may receive from a payer within 24 hours, in major units.
+    pub(crate) above: Option<u32>,
+}
+
 /// A fraud rule as configured.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[schema(as = RuleAsSet)]

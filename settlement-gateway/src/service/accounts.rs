@@ -1,6 +1,7 @@
 //! Accounts, cash handling and end-of-day accounting.
 
 pub(crate) mod balance_history;
+pub(crate) mod cash_debts;
 pub(crate) mod cash_slips;
 pub(crate) mod day_close;
 mod day_totals;

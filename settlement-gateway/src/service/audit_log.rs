@@ -5,7 +5,7 @@ pub(crate) mod subject;
 
 use super::command::{Call, Command};
 use super::error::Problem;
-use super::{Service, reference};
+use super::{Service, account_ref, reference};
 use crate::dto::change_requests::State;
 use crate::storage::db::change_requests::{ChangeRequest, add, find, record_outcome};
 use serde_json::{Value, json};
@@ -23,7 +23,7 @@ pub(crate) async fn execute_logged(
 ) -> Result<Vec<u8>, Problem> {
     check_reason_length(&reason)?;
     // Non-JSON input, such as a clearing file, is logged as an empty object.
-    let fields: Value = serde_json::from_slice(&input).unwrap_or_else(|_| json!({}));
+    let mut fields: Value = serde_json::from_slice(&input).unwrap_or_else(|_| json!({}));
     if !fields.is_object() {
         return command.execute(call, input).await;
     }
@@ -31,7 +31,8 @@ pub(crate) async fn execute_logged(
     // The log entry's ID is also the idempotency key for ledger postings, so a retry with the same
     // `reference` cannot move money twice.
     let number = reference(given)?;
-    let (app, path) = (Arc::clone(&call.app), command.path_to(&call.at));
+    let (app, mut path) = (Arc::clone(&call.app), command.path_to(&call.at));
+    account_ref::normalise(&app, &mut path, &mut fields).await?;
     let should_record = insert_entry(&app, (number, String::new()), path, &fields, reason).await?;
     let done = command.execute(Call { number: Some(number), ..call }, input).await;
     if should_record {

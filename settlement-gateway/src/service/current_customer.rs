@@ -4,7 +4,7 @@ use super::cache::TokenHash;
 use super::command::{self, Caller};
 use super::error::Problem;
 use super::rbac::PasskeyUser;
-use super::{Service, parse};
+use super::{Service, account_ref};
 use crate::dto::guardians::Guardian;
 use crate::dto::integrations::Key;
 use crate::storage::db::holders::{self, Holder};
@@ -163,7 +163,7 @@ impl Customer {
     pub(super) fn account(&self, text: Option<&str>) -> Result<&(CustomerId, AccountRow), Problem> {
         let none = || Problem::conflict("you have no account yet").with_code("no-account");
         let Some(text) = text else { return self.accounts.first().ok_or_else(none) };
-        let wanted: CustomerId = parse(text, "account")?;
+        let wanted = account_ref::resolve_among(self.all_accounts(), text)?;
         let own = self.accounts.iter().find(|(customer, _)| *customer == wanted);
         // Do not reveal whether the account exists under another customer.
         own.ok_or_else(|| Problem::not_found("you have no such account").with_code("no-account"))

@@ -88,8 +88,13 @@ impl Policy {
         self.rules.iter().filter(|it| it.rule.action != Action::Off)
     }
 
-    fn rule(&self, kind: Kind) -> Rule {
-        self.rules.iter().map(|it| it.rule).find(|it| it.rule == kind).unwrap_or(Rule::usual(kind))
+    /// Returns the configured rule of the same name as `default`, or else `default`.
+    fn rule(&self, default: Rule) -> Rule {
+        self.rules
+            .iter()
+            .map(|it| it.rule)
+            .find(|it| it.name() == default.name())
+            .unwrap_or(default)
     }
 }
 
@@ -99,7 +104,7 @@ pub(crate) async fn needs_location(
     app: &Service,
     shop: Option<CustomerId>,
 ) -> Result<bool, Problem> {
-    let is_on = Policy::current(app).await?.rule(Kind::Distance).action != Action::Off;
+    let is_on = Policy::current(app).await?.rule(Rule::usual(Kind::Distance)).action != Action::Off;
     let Some(shop) = shop.filter(|_| is_on) else { return Ok(is_on) };
     Ok(app.with_db(move |db| risk::place(db, &shop)).await?.is_some())
 }

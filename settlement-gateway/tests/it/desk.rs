@@ -1,6 +1,8 @@
 //! The desk: who logs in, who may do what, and what two people do together.
 
+mod account_numbers;
 mod again;
+mod cash_debts;
 mod checks;
 mod control;
 pub mod newcomers;

@@ -1,5 +1,6 @@
 //! Risk review commands: list, open and resolve held payments, disputes and fraud flags.
 
+use crate::cli::account_arg;
 use crate::cli::why::{self, AuditReason};
 use clap::Args;
 use hundi_gateway::base::format::show_moment;
@@ -14,8 +15,8 @@ use serde_json::json;
 #[derive(Debug, Args)]
 pub(crate) struct OpenReviewArgs {
     /// Number of the account to dispute or flag.
-    #[arg(value_parser = pasted::parse::<CustomerId>)]
-    account: CustomerId,
+    #[arg(value_parser = account_arg::parse)]
+    account: String,
     /// Short description of the incident.
     note: String,
     /// ID of the related payment.
@@ -32,7 +33,7 @@ pub(crate) struct CloseArgs {
     why: AuditReason,
 }
 
-pub(super) fn list(client: &Client, account: Option<CustomerId>) -> Result<Report, Failure> {
+pub(super) fn list(client: &Client, account: Option<String>) -> Result<Report, Failure> {
     let query = account.map(|it| format!("?account={it}")).unwrap_or_default();
     let answer: Reviews = client.get(&format!("/v1/reviews{query}"))?;
     let shown = answer.reviews.iter().map(render).collect::<Result<Vec<_>, _>>()?.join("\n");

@@ -2,6 +2,7 @@
 //! the append-only journal so that they can be erased.
 
 use super::balance_history::{AsOfQuery, balance_at};
+use super::cash_debts;
 use super::trial_balance::available_balance;
 use crate::base::account_number::AccountNumber;
 use crate::base::format::show_moment;
@@ -12,7 +13,7 @@ use crate::dto::staff::Role::{Reviewer, Support};
 use crate::service::command::{Call, Command, change, find as search, read};
 use crate::service::error::Problem;
 use crate::service::validate::name;
-use crate::service::{Service, parse};
+use crate::service::{Service, account_ref};
 use crate::storage::db::{holders, if_migrated, notes};
 use crate::storage::journal::AccountRow;
 use hundi_journal::account::{Account as LedgerAccount, CustomerId, Party};
@@ -123,6 +124,7 @@ pub(crate) async fn show_account(
         Ok((closed, labels.collect(), notes::shop_verified_at(db, &customer)?, phone))
     });
     (shown.closed, shown.labels, shown.shop, shown.phone) = noted.await?;
+    shown.owes_minor += cash_debts::totals(app, Some(customer)).await?.values().sum::<u64>();
     Ok(shown)
 }
 
@@ -196,26 +198,14 @@ pub(crate) async fn find_open(
     }
 }
 
-/// Looks up an account by ID, whether open or closed.
+/// Looks up an account by ID or number, whether open or closed.
 pub(crate) async fn find(
     app: &Service,
     account: &str,
 ) -> Result<(CustomerId, AccountRow), Problem> {
-    let customer: CustomerId = parse(account, "account")?;
+    let customer = account_ref::resolve(app, account).await?;
     let row = app.with_db(move |db| db.account(&customer)).await?;
     let missing =
         || Problem::not_found(format!("no account {account}: open one with `account open`"));
     Ok((customer, row.ok_or_else(missing)?))
-}
-
-/// Returns the IDs of the accounts with this short account number. The number is derived from the
-/// longer ID, so several accounts can share it.
-pub(crate) async fn find_by_short_number(
-    app: &Service,
-    number: AccountNumber,
-) -> Result<Vec<CustomerId>, Problem> {
-    // This no-op query makes the thread that owns the books load other gateways' journal events, so
-    // that the account number index includes the accounts they opened.
-    app.bank.ask(|_| ()).await?;
-    Ok(app.monitor.account_numbers.find(number))
 }

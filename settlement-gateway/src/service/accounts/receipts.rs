@@ -3,19 +3,21 @@
 //! corrected amount, not a second cash transaction.
 
 use super::cash_slips::{self, correction_reference, first_correction};
-use super::manage;
+use super::{cash_debts, manage};
 use crate::base::account_number::AccountNumber;
 use crate::base::payment_id::PaymentId;
-use crate::dto::cash::{Cash, CorrectCash, Correction};
+use crate::dto::cash::{Cash, CashReceipt, CorrectCash, Correction};
 use crate::dto::change_requests::ApprovalReason;
 use crate::dto::staff::Role::{Reviewer, Teller};
-use crate::service::command::{Call, Command, change, read};
+use crate::service::command::{Call, Command, change, find as search, read};
 use crate::service::error::Problem;
 use crate::service::posting::instruction::Instruction;
 use crate::service::posting::lookup::find_posted_in;
+use crate::service::posting::post::CheckedInstruction;
 use crate::service::rbac::{self, Principal};
 use crate::service::safety::recovery_records::{self, Fact};
 use crate::service::{Service, accounts, amount, parse};
+use crate::storage::db::cash_debts::{DEFERRED, DeferredCorrection};
 use crate::storage::db::{Database, slips, tills};
 use crate::storage::journal::StoreError;
 use futures::FutureExt;
@@ -28,6 +30,7 @@ use serde_json::Value;
 pub(crate) fn commands() -> Vec<Command> {
     vec![
         read("/v1/cash/{id}", "Get a cash transaction and its corrections", show_one),
+        search("/v1/cash-debts", "List debts left by cash corrections", cash_debts::list),
         change(
             Teller,
             "/v1/accounts/{id}/correct",
@@ -40,12 +43,74 @@ pub(crate) fn commands() -> Vec<Command> {
     ]
 }
 
+/// A cash transaction, and how much of its corrections has been posted.
+pub(super) struct CashState {
+    pub(super) cash: Cash,
+    account: CustomerId,
+    original: Operation,
+    /// The net amount in the books. It differs from that of `cash` while a debt is outstanding.
+    pub(super) posted_minor: u64,
+    /// The number of correcting postings.
+    pub(super) postings: usize,
+    /// The change request behind the latest [deferred](cash_debts) correction.
+    pub(super) deferred_by: Option<[u8; 16]>,
+}
+
+impl CashState {
+    pub(super) fn into_receipt(self) -> CashReceipt {
+        let (posted, right) = (self.posted_minor, self.cash.amount_minor);
+        let owed_minor = if self.cash.is_in {
+            posted.saturating_sub(right)
+        } else {
+            right.saturating_sub(posted)
+        };
+        CashReceipt { cash: self.cash, owed_minor }
+    }
+
+    pub(super) fn is_corrected_by(&self, request: [u8; 16]) -> bool {
+        let request = Some(CustomerId(request).to_string());
+        self.cash.corrections.iter().any(|it| it.deed == request)
+    }
+
+    /// Builds the posting that brings the net amount in the books to `minor`.
+    pub(super) fn posting_to(&self, minor: u64) -> Result<Operation, Problem> {
+        Ok(Operation {
+            kind: match self.cash.is_in == (minor > self.posted_minor) {
+                true => OperationKind::Fund(self.account),
+                false => OperationKind::Withdraw(self.account),
+            },
+            currency: self.original.currency,
+            amount: amount(self.posted_minor.abs_diff(minor))?,
+            reference: correction_reference(
+                &self.original.reference,
+                correction_number(self.postings)?,
+            ),
+        })
+    }
+}
+
+fn correction_number(earlier: usize) -> Result<u8, Problem> {
+    u8::try_from(earlier).map_err(|_| {
+        Problem::conflict("too many corrections: post the difference as a deposit or withdrawal")
+    })
+}
+
 /// Loads cash transactions with their corrections. Skips references that are not posted deposits or
 /// withdrawals.
 pub(crate) async fn find_all(
     app: &Service,
     references: Vec<[u8; 16]>,
 ) -> Result<Vec<Cash>, Problem> {
+    Ok(load_all(app, references).await?.into_iter().map(|it| it.cash).collect())
+}
+
+pub(super) async fn load_all(
+    app: &Service,
+    references: Vec<[u8; 16]>,
+) -> Result<Vec<CashState>, Problem> {
+    if references.is_empty() {
+        return Ok(Vec::new());
+    }
     let (past, network) = app.bank.ask(|bank| (bank.past().clone(), bank.network().id())).await?;
     let found = app.with_journal(move |journal| {
         let with_corrections = |reference| {
@@ -77,7 +142,7 @@ fn render(
     db: &dyn Database,
     (first, at): (Operation, u64),
     later: &[(Operation, u64)],
-) -> Result<Option<Cash>, StoreError> {
+) -> Result<Option<CashState>, StoreError> {
     let (OperationKind::Fund(account) | OperationKind::Withdraw(account)) = first.kind else {
         return Ok(None);
     };
@@ -90,7 +155,23 @@ fn render(
             false => amount_minor.saturating_sub(moved.amount.minor()),
         };
     }
-    Ok(Some(Cash {
+    let posted_minor = amount_minor;
+    let mut deferred = DEFERRED.about(db, &account.0)?;
+    deferred.retain(|it| it.of == first.reference);
+    deferred.sort_by_key(|it| it.sequence);
+    for it in &deferred {
+        // Postings after the first deferred correction are instalments, not further corrections.
+        let was_minor =
+            corrections.get(usize::from(it.sequence)).map_or(amount_minor, |it| it.was_minor);
+        corrections.truncate(it.sequence.into());
+        corrections.push(Correction {
+            at: it.at,
+            was_minor,
+            deed: Some(CustomerId(it.request).to_string()),
+        });
+        amount_minor = it.corrected_minor;
+    }
+    let cash = Cash {
         id: PaymentId(first.reference).to_string(),
         at,
         account: account.to_string(),
@@ -101,17 +182,22 @@ fn render(
         amount_minor,
         slip: slips::number(db, &first.reference)?,
         corrections,
-    }))
+    };
+    let (postings, deferred_by) = (later.len(), deferred.last().map(|it| it.request));
+    Ok(Some(CashState { cash, account, original: first, posted_minor, postings, deferred_by }))
 }
 
-async fn find_by_id(app: &Service, id: &str) -> Result<([u8; 16], Cash), Problem> {
-    let reference = parse::<PaymentId>(id, "reference")?.0;
+pub(super) async fn load(app: &Service, reference: [u8; 16]) -> Result<CashState, Problem> {
     let none = || Problem::not_found("no cash transaction has this reference");
-    Ok((reference, find(app, reference).await?.ok_or_else(none)?))
+    load_all(app, vec![reference]).await?.pop().ok_or_else(none)
 }
 
-async fn show_one(Call { app, at: id, .. }: Call) -> Result<Cash, Problem> {
-    Ok(find_by_id(&app, &id).await?.1)
+async fn find_by_id(app: &Service, id: &str) -> Result<CashState, Problem> {
+    load(app, parse::<PaymentId>(id, "reference")?.0).await
+}
+
+async fn show_one(Call { app, at: id, .. }: Call) -> Result<CashReceipt, Problem> {
+    Ok(find_by_id(&app, &id).await?.into_receipt())
 }
 
 /// Returns why a cash correction needs a second person's approval, if it does: the caller ranks
@@ -126,7 +212,7 @@ async fn approval_policy(
         Err(problem) if problem.is_server_error() => return Err(problem),
         // An invalid request needs no approval: the handler will reject it.
         Err(_) => return Ok(None),
-        Ok(found) => found,
+        Ok(found) => (found.original.reference, found.cash),
     };
     let till = app.with_db(move |db| tills::find_by_cash(db, &reference)).await?;
     let is_own = till.is_some_and(|till| till.teller == principal.login() && till.count.is_none());
@@ -140,19 +226,19 @@ async fn approval_policy(
         .then_some(ApprovalReason::Sum))
 }
 
-async fn correct(call: Call, body: CorrectCash) -> Result<Cash, Problem> {
+async fn correct(call: Call, body: CorrectCash) -> Result<CashReceipt, Problem> {
     let (request, Call { app, at: account, .. }) = (call.reference_or(body.reference)?, call);
     let (customer, row) = manage::find(&app, &account).await?;
-    let (of, cash) = find_by_id(&app, &body.of).await?;
+    let state = find_by_id(&app, &body.of).await?;
+    let (of, cash) = (state.original.reference, &state.cash);
     if cash.account != customer.to_string() {
         return Err(Problem::conflict(format!(
             "this cash transaction belongs to {}, not to {}",
             cash.name, row.name
         )));
     }
-    let own = Some(CustomerId(request).to_string());
-    if cash.corrections.iter().any(|it| it.deed == own) {
-        return Ok(cash);
+    if state.is_corrected_by(request) {
+        return Ok(state.into_receipt());
     }
     let (was, right) = (cash.amount_minor, amount(body.corrected_minor)?.minor());
     if was == right {
@@ -161,32 +247,30 @@ async fn correct(call: Call, body: CorrectCash) -> Result<Cash, Problem> {
             show(was, row.currency)
         )));
     }
-    let too_many = |_| {
-        Problem::conflict("too many corrections: post the difference as a deposit or withdrawal")
-    };
-    let reference =
-        correction_reference(&of, u8::try_from(cash.corrections.len()).map_err(too_many)?);
-    let kind = match cash.is_in == (right > was) {
-        true => OperationKind::Fund(customer),
-        false => OperationKind::Withdraw(customer),
-    };
-    let operation =
-        Operation { kind, currency: row.currency, amount: amount(was.abs_diff(right))?, reference };
+    let (posting, memo) = (state.posting_to(right)?, cash_slips::parse_memo(body.memo)?);
     let till = app.with_db(move |db| tills::find_by_cash(db, &of)).await?;
-    let (is_given, minor) = (kind == OperationKind::Fund(customer), operation.amount.minor());
-    let correction = Instruction::correction(
-        operation.clone(),
-        right > was,
-        cash_slips::parse_memo(body.memo)?,
-        cash.slip,
-    );
+    let (is_given, minor) = (cash.is_in == (right > was), was.abs_diff(right));
+    let is_raised = right > was.max(state.posted_minor);
+    let correction =
+        Instruction::correction(posting.clone(), is_raised, memo.clone(), cash.slip.clone());
     let checked = correction.check(&app).await?;
     if let Some(open) = till.clone().filter(|it| right > was && it.count.is_none() && !cash.is_in) {
-        accounts::tills::check_sufficient_cash(&app, open, &operation).await?;
+        accounts::tills::check_sufficient_cash(&app, open, minor).await?;
     }
-    let moved = operation.clone();
-    app.with_db(move |db| tills::record_correction(db, &moved, &request)).await?;
-    checked.post(&app).await?.map_err(|error| Problem::from(error).in_currency(row.currency))?;
+    if state.deferred_by.is_none() && cash_debts::covered(&app, &posting).await? == minor {
+        post_correction(&app, checked, posting, request).await?;
+    } else {
+        let (sequence, at) = (correction_number(cash.corrections.len())?, app.clock.now());
+        let deferred = DeferredCorrection {
+            account: customer.0,
+            of,
+            sequence,
+            request,
+            at,
+            corrected_minor: right,
+        };
+        cash_debts::defer(&app, deferred, memo).await?;
+    }
     let change_minor = if is_given { -minor.cast_signed() } else { minor.cast_signed() };
     if let Some(till) = till.filter(|it| tills::is_explained_by(it, change_minor)) {
         let (till, request, at) =
@@ -197,5 +281,17 @@ async fn correct(call: Call, body: CorrectCash) -> Result<Cash, Problem> {
         )
         .await?;
     }
-    Ok(find_by_id(&app, &body.of).await?.1)
+    Ok(load(&app, of).await?.into_receipt())
+}
+
+/// Posts a correction on behalf of a change request.
+pub(super) async fn post_correction(
+    app: &Service,
+    checked: CheckedInstruction,
+    posting: Operation,
+    request: [u8; 16],
+) -> Result<(), Problem> {
+    let currency = posting.currency;
+    app.with_db(move |db| tills::record_correction(db, &posting, &request)).await?;
+    checked.post(app).await?.map(drop).map_err(|error| Problem::from(error).in_currency(currency))
 }

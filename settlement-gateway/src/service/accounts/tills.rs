@@ -6,7 +6,9 @@
 
 use super::receipts;
 use super::trial_balance::saturating_i64;
-use crate::dto::cash::{CloseTill, Count, OpenTill, Till, TillSheet, Tills};
+use crate::dto::cash::{
+    BlindCount, CloseTill, Count, NewBlindCount, OpenTill, Till, TillReport, TillSheet, Tills,
+};
 use crate::dto::change_requests::{ApprovalReason, State};
 use crate::dto::staff::Role::{Reviewer, Teller};
 use crate::service::command::{Call, Command, change, find, read};
@@ -20,7 +22,7 @@ use crate::storage::db::{staff, tills};
 use futures::FutureExt;
 use hundi_journal::account::CustomerId;
 use hundi_journal::input::{Operation, OperationKind};
-use hundi_node::money::{parse_currency, show};
+use hundi_node::money::parse_currency;
 use serde::Deserialize;
 use serde_json::Value;
 use std::cmp::Reverse;
@@ -31,6 +33,8 @@ pub(crate) fn commands() -> Vec<Command> {
         find("/v1/tills", "List open and closed tills", list),
         change(Teller, "/v1/tills", "Open your till with a float", open),
         read("/v1/tills/{id}", "Get a till and its cash transactions", show_one),
+        change(Teller, "/v1/tills/{id}/count", "Record a blind count of a till", count_blind)
+            .without_change_request(),
         change(Teller, "/v1/tills/{id}/close", "Close a till and record any difference", close)
             .with_approval_policy(|app, principal, at, body| {
                 approval_policy(app, principal, at, body).boxed()
@@ -103,8 +107,40 @@ pub(crate) async fn closed_in_period(app: &Service, days: DateRange) -> Result<V
     Ok(tills)
 }
 
-async fn show_one(Call { app, at: id, .. }: Call) -> Result<TillSheet, Problem> {
-    load_sheet(&app, find_till(&app, &id).await?).await
+async fn show_one(Call { app, at: id, .. }: Call) -> Result<TillReport, Problem> {
+    let sheet = load_sheet(&app, find_till(&app, &id).await?).await?;
+    let id = parse_till_id(&sheet.till)?;
+    Ok(TillReport {
+        sheet,
+        blind_counts: app.with_db(move |db| tills::blind_counts(db, &id)).await?,
+    })
+}
+
+/// Records a count and reveals its difference. The first count stands until more cash is handled.
+async fn count_blind(
+    Call { app, by, at: id, .. }: Call,
+    body: NewBlindCount,
+) -> Result<BlindCount, Problem> {
+    let TillSheet { till, cash } = load_sheet(&app, find_till(&app, &id).await?).await?;
+    if till.teller != by.login() && by.role() < Reviewer {
+        return Err(Problem::forbidden("this is a colleague's till: ask a reviewer to count it")
+            .with_code("role"));
+    }
+    if till.count.is_some() {
+        return Err(Problem::conflict("this till is already closed"));
+    }
+    check_no_pending_cash(&app, &till).await?;
+    let (id, counted_minor) = (parse_till_id(&till)?, amount(body.counted_minor)?.minor());
+    let count = BlindCount {
+        at: app.clock.now(),
+        by: by.login().to_owned(),
+        transactions: cash.len() as u64,
+        counted_minor,
+        difference_minor: saturating_i64(
+            i128::from(counted_minor) - i128::from(till.expected_minor),
+        ),
+    };
+    app.with_db(move |db| tills::add_blind_count(db, id, count)).await
 }
 
 async fn open(call: Call, body: OpenTill) -> Result<Till, Problem> {
@@ -245,7 +281,7 @@ pub(crate) async fn assign_to_till(
         (None, _) => return Ok(()),
     };
     if matches!(cash.kind, OperationKind::Withdraw(_)) {
-        check_sufficient_cash(app, till.clone(), cash).await?;
+        check_sufficient_cash(app, till.clone(), cash.amount.minor()).await?;
     }
     recovery_records::record(
         app,
@@ -258,15 +294,13 @@ pub(crate) async fn assign_to_till(
 pub(crate) async fn check_sufficient_cash(
     app: &Service,
     till: Till,
-    cash: &Operation,
+    minor: u64,
 ) -> Result<(), Problem> {
     let cash_minor = u64::try_from(load_sheet(app, till).await?.till.expected_minor).unwrap_or(0);
-    if cash.amount.minor() <= cash_minor {
+    if minor <= cash_minor {
         return Ok(());
     }
-    let detail = format!(
-        "the till holds only {}: pay out less, or close it and reopen it with a larger float",
-        show(cash_minor, cash.currency)
-    );
+    // Naming the balance would defeat the blind count.
+    let detail = "the till holds too little cash: pay out less, or close it and reopen it with a larger float";
     Err(Problem::conflict(detail).with_code("till-empty"))
 }

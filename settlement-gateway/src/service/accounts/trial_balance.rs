@@ -2,7 +2,7 @@
 //! offline spending allowances and freezes.
 
 use super::balance_history::{AsOfQuery, books_at};
-use crate::dto::books::{Books, TrialBalance};
+use crate::dto::books::{Books, BooksReport, TrialBalance};
 use crate::dto::staff::Role::Admin;
 use crate::service::command::{Call, Command, NoParams, file, find};
 use crate::service::error::Problem;
@@ -21,9 +21,9 @@ pub(crate) fn commands() -> Vec<Command> {
     ]
 }
 
-async fn books(Call { app, .. }: Call, at: AsOfQuery) -> Result<Books, Problem> {
+async fn books(Call { app, .. }: Call, at: AsOfQuery) -> Result<BooksReport, Problem> {
     if let AsOfQuery { at: Some(at) } = at {
-        return books_at(&app, at).await;
+        return Ok(books_at(&app, at).await?.into());
     }
     let now = |bank: &Bank| Books {
         currencies: render(bank.books()),
@@ -31,7 +31,7 @@ async fn books(Call { app, .. }: Call, at: AsOfQuery) -> Result<Books, Problem> 
         head: Some(bank.journal_head().to_string()),
         at: None,
     };
-    Ok(app.bank.ask(now).await?)
+    Ok(app.bank.ask(now).await?.into())
 }
 
 /// Builds the trial balance for each currency.

@@ -24,11 +24,10 @@ use crate::service::customers::invitations::default_currency;
 use crate::service::error::Problem;
 use crate::service::period::parse_day;
 use crate::service::rbac::Principal;
-use crate::service::{Service, parse};
+use crate::service::{Service, account_ref, parse};
 use crate::storage::db::change_requests::{self, ChangeRequestFilter};
 use crate::storage::db::{Database, staff};
 use hundi_journal::account::CustomerId;
-use hundi_node::pasted;
 use serde::Deserialize;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -97,23 +96,17 @@ async fn draft(
     principal: &Principal,
     submission: &mut NewChangeRequest,
 ) -> Result<(change_requests::ChangeRequest, u64, Option<ApprovalReason>), Problem> {
-    let Some(fields) = submission.body.as_object_mut() else {
+    if !submission.body.is_object() {
         return Err(Problem::input(
             "the request body must be an object: use {} if it has no fields",
         ));
-    };
+    }
     // Daily totals for approval are found by matching account IDs as text. Reject URL escapes and
     // normalise the IDs, so that another spelling cannot evade the limit.
     if submission.path.contains(['%', '?', '#']) {
         return Err(Problem::input("the path must not contain %, ? or #"));
     }
-    for name in ["account", "to"] {
-        if let Some(Value::String(text)) = fields.get_mut(name)
-            && let Ok(customer) = pasted::parse::<CustomerId>(text)
-        {
-            *text = customer.to_string();
-        }
-    }
+    account_ref::normalise(app, &mut submission.path, &mut submission.body).await?;
     let waits = approval_reason(app, principal, (&submission.path, &submission.body)).await?;
     let (at, who) = (app.clock.micros(), principal.login().to_owned());
     // If the client supplies an idempotency `reference`, leave the time out of the request's ID, so
@@ -396,7 +389,7 @@ async fn list(
     if !(1..=PAGE_SIZE_MAX).contains(&limit) {
         return Err(Problem::input(format!("limit must be between 1 and {PAGE_SIZE_MAX}")));
     }
-    let about = about.unwrap_or_default();
+    let about = account_ref::canonical(&app, &about.unwrap_or_default()).await?;
     if !about.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-') {
         return Err(Problem::input("`about` must be an account, device or entry ID"));
     }

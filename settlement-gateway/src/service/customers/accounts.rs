@@ -1,6 +1,7 @@
 //! Account balances and payment history in the customer API.
 
 use crate::service::Service;
+use crate::service::account_ref;
 use crate::service::command::{find, read};
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
@@ -9,7 +10,6 @@ use crate::service::policy::via::{self, LabelledPayments};
 use crate::storage::journal::AccountRow;
 use hundi_api::counter::{Account, Accounts};
 use hundi_journal::account::CustomerId;
-use hundi_node::pasted;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
@@ -62,7 +62,6 @@ pub(crate) fn statement_accounts(
     if text == "all" {
         return Ok(me.accounts.iter().chain(&me.closed).cloned().collect());
     }
-    let requested: Option<CustomerId> = pasted::parse(text).ok();
-    let closed = me.closed.iter().find(|(closed, _)| Some(*closed) == requested);
+    let closed = me.closed.iter().find(|(closed, _)| account_ref::names(text, *closed));
     Ok(vec![closed.map_or_else(|| me.account(Some(text)), Ok)?.clone()])
 }

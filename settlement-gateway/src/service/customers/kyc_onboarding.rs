@@ -10,6 +10,7 @@ use crate::dto::holders::{
     AddHolder, Holder as HolderResponse, HolderLink, Holders, Person, Release, Tier,
 };
 use crate::dto::staff::Role::{Reviewer, Support};
+use crate::service::account_ref;
 use crate::service::accounts::manage::find_open;
 use crate::service::auth::staff_login::{LINK_SECONDS, revoke_links};
 use crate::service::command::{Call, Command, act, change, find as search};
@@ -85,7 +86,10 @@ async fn list(Call { app, .. }: Call, filter: HolderFilter) -> Result<Holders, P
 
 async fn show_all(app: &Service, filter: HolderFilter) -> Result<Holders, Problem> {
     let HolderFilter { phone, account, after, limit } = filter;
-    let account = account.map(|it| parse::<CustomerId>(&it, "account")).transpose()?;
+    let account = match account {
+        Some(it) => Some(account_ref::resolve(app, &it).await?),
+        None => None,
+    };
     let found = app.with_db(move |db| {
         let found = match (phone, account) {
             (Some(phone), _) => holders::by_phone(db, &phone)?.into_iter().collect(),
@@ -235,7 +239,7 @@ async fn add(Call { app, .. }: Call, body: AddHolder) -> Result<HolderLink, Prob
 /// Detaches an account from a login, which can then no longer pay from it.
 async fn release(Call { app, at: id, .. }: Call, body: Release) -> Result<HolderResponse, Problem> {
     let holder = find(&app, &id).await?;
-    let customer: CustomerId = parse(&body.account, "account")?;
+    let customer = account_ref::resolve(&app, &body.account).await?;
     let held = app.with_db(move |db| holders::accounts_of(db, &holder.id)).await?;
     if !held.contains(&customer) {
         return Err(Problem::conflict(format!(

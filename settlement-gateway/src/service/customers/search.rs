@@ -6,7 +6,9 @@ use crate::base::name_search::NameQuery;
 use crate::dto::accounts::{Account, Accounts};
 use crate::dto::customer_details::Details;
 use crate::service::Service;
-use crate::service::accounts::manage::{devices, find_by_short_number, render};
+use crate::service::account_ref;
+use crate::service::accounts::cash_debts;
+use crate::service::accounts::manage::{devices, render};
 use crate::service::command::{Call, Command, find};
 use crate::service::error::Problem;
 use crate::storage::db::customer_details::DetailsIndex;
@@ -70,6 +72,7 @@ async fn list(Call { app, .. }: Call, filter: AccountFilter) -> Result<Accounts,
         Ok::<_, StaleCursor>((shown.collect::<Vec<_>>(), next))
     });
     let (shown, next) = shown.await??;
+    let debts = cash_debts::totals(&app, None).await?;
     let noted = app.with_db(move |db| {
         let customers: Vec<CustomerId> = shown.iter().map(|(customer, _)| *customer).collect();
         let mut phones = if_migrated(holders::phones(db, &customers))?;
@@ -78,6 +81,7 @@ async fn list(Call { app, .. }: Call, filter: AccountFilter) -> Result<Accounts,
             _ => notes::all_closed(db)?,
         };
         let noted = |(customer, account): (CustomerId, Account)| Account {
+            owes_minor: account.owes_minor + debts.get(&account.account).unwrap_or(&0),
             phone: phones.remove(&customer),
             details: details_index.get(&customer).map(|it| Details {
                 notes: String::new(),
@@ -96,7 +100,7 @@ async fn list(Call { app, .. }: Call, filter: AccountFilter) -> Result<Accounts,
 /// nothing matches.
 async fn by_index(app: &Service, search: &str) -> Result<Option<Matches>, Problem> {
     let accounts = match AccountNumber::parse(search) {
-        Some(number) => find_by_short_number(app, number).await?,
+        Some(number) => account_ref::find_by_number(app, number).await?,
         None => search.parse().into_iter().collect(),
     };
     app.with_db(move |db| {

@@ -4,6 +4,7 @@
 use super::aliases::single_use;
 use super::payees::{self, ResolvedPayee};
 use crate::base::name_search::normalise_name;
+use crate::service::account_ref;
 use crate::service::command::{change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
@@ -190,8 +191,13 @@ async fn remove_contact(
     Call { app, by: me, .. }: Call,
     body: ForgetContact,
 ) -> Result<Contacts, Problem> {
-    let payee: ContactPayee = parse(&body.account, "account")?;
-    let resolved = load_contacts(&app, &me).await?.into_iter().filter(|it| it.payee == payee);
+    let is_number = crate::base::format::is_account_number(&body.account);
+    let payee: Option<ContactPayee> =
+        (!is_number).then(|| parse(&body.account, "account")).transpose()?;
+    let resolved = load_contacts(&app, &me).await?.into_iter().filter(|it| match it.payee {
+        ContactPayee::Account(account) => account_ref::names(&body.account, account),
+        ContactPayee::Alias(_) => payee.as_ref() == Some(&it.payee),
+    });
     // Saving a contact with an empty name deletes it.
     let nameless = resolved.map(|it| (it.own, StoredContact { name: String::new(), ..it.stored }));
     write(&app, &me, nameless.collect()).await

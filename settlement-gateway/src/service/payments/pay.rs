@@ -8,6 +8,7 @@ use super::{contacts, payees, payment_codes};
 use crate::base::alias_handle::Form;
 use crate::base::payment_id::PaymentId;
 use crate::dto::aliases::{FindPayee, PayeePreview};
+use crate::service::account_ref;
 use crate::service::accounts::cash_slips;
 use crate::service::command::{change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
@@ -166,7 +167,9 @@ pub(crate) async fn find_original(
         let was_first =
             || me.accounts.first().is_some_and(is_from) || me.closed.iter().any(is_from);
         let is_payer = match &body.from {
-            Some(from) => parse::<CustomerId>(from, "account")?.to_string() == before.from,
+            Some(from) => {
+                account_ref::resolve_among(me.all_accounts(), from)?.to_string() == before.from
+            }
             None => was_first(),
         };
         let currency = parse_currency(&before.currency).map_err(Problem::conflict)?;

@@ -6,7 +6,7 @@ use super::contacts::{self, ContactPayee};
 use crate::base::account_number::AccountNumber;
 use crate::base::alias_handle::{Form, Handle};
 use crate::service::Service;
-use crate::service::accounts::manage;
+use crate::service::account_ref;
 use crate::service::current_customer::{Customer, find_open_account};
 use crate::service::error::Problem;
 use crate::storage::db::holders::{self, Phone};
@@ -206,6 +206,6 @@ fn no_payee() -> Problem {
 
 /// Finds the account with this short account number. Returns nothing if the number is ambiguous.
 async fn with_number(app: &Service, number: AccountNumber) -> Result<Vec<CustomerId>, Problem> {
-    let found = manage::find_by_short_number(app, number).await?;
+    let found = account_ref::find_by_number(app, number).await?;
     Ok(Some(found).filter(|found| found.len() == 1).unwrap_or_default())
 }

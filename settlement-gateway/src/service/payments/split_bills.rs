@@ -167,7 +167,7 @@ async fn draft(
     let (mut shares, mut sum) = (Vec::with_capacity(body.shares.len()), Amount::ZERO);
     for requested_share in &body.shares {
         sum = sum.add(Amount::new(requested_share.amount_minor)?)?;
-        shares.push(resolve_share(app, requested_share, row.currency).await?);
+        shares.push(resolve_share(app, me, requested_share, row.currency).await?);
     }
     let (payee_shares, payers): (Vec<_>, Vec<_>) =
         shares.into_iter().partition(|it| it.account == to);
@@ -194,6 +194,7 @@ async fn draft(
 /// rejected, because one bill could test dozens of them to learn who is a customer.
 async fn resolve_share(
     app: &Service,
+    me: &Customer,
     requested_share: &RequestedShare,
     currency: Currency,
 ) -> Result<Payer, Problem> {
@@ -210,7 +211,10 @@ async fn resolve_share(
         Problem::conflict(detail).with_code("no-payer")
     };
     let device = named.parse::<AuthorId>().ok().map(|it| it.key);
-    if named.parse::<CustomerId>().is_err() && device.is_none() {
+    if crate::base::format::is_account_number(&named) {
+        // Unlike IDs, numbers can be guessed.
+        app.cache.check_lookup_rate(&me.key)?;
+    } else if named.parse::<CustomerId>().is_err() && device.is_none() {
         return Err(nobody());
     }
     match payees::find(app, &named, &[currency]).await {

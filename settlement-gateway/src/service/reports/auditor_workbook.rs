@@ -4,7 +4,7 @@
 use super::journal::{JournalFilter, files};
 use super::reconciliation;
 use crate::base::time_zone::Zone;
-use crate::dto::books::Books;
+use crate::dto::books::{Books, TrialColumns};
 use crate::dto::change_requests::ChangeRequest;
 use crate::dto::staff::Role::Reviewer;
 use crate::service::accounts::balance_history::books_at;
@@ -18,6 +18,7 @@ use crate::service::{Service, blocking};
 use crate::storage::db::{change_requests, notes, staff};
 use hundi_statement::Format;
 use hundi_statement::table::{Cell, Table, workbook};
+use std::collections::BTreeSet;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
@@ -81,7 +82,7 @@ async fn summary(app: &Service, days: DateRange, by: &str) -> Result<Table, Prob
         ("Events audited", audit.events.to_string()),
         ("Transactions audited", audit.transactions.to_string()),
         ("Journal hash", audit.head),
-        ("Trial balance", "Credits are above zero, debits below.".to_owned()),
+        ("Trial balance", "In Opening, Change and Closing, credits are above zero.".to_owned()),
     ];
     let facts = facts.into_iter().chain(audit.findings.into_iter().map(|it| ("Finding", it)));
     let rows = facts.map(|(name, text)| vec![name.into(), text.into()]).collect();
@@ -91,28 +92,38 @@ async fn summary(app: &Service, days: DateRange, by: &str) -> Result<Table, Prob
 fn trial_balance(opening: &Books, closing: &Books) -> Table {
     let mut rows = Vec::new();
     for (currency, end) in &closing.currencies {
-        let begin = opening.currencies.get(currency);
-        let mut kinds: Vec<&String> = end
-            .accounts
-            .keys()
-            .chain(begin.into_iter().flat_map(|it| it.accounts.keys()))
-            .collect();
-        kinds.sort();
-        kinds.dedup();
+        let ends = [opening.currencies.get(currency), Some(end)]
+            .map(|it| it.map(TrialColumns::from).unwrap_or_default());
+        let kinds: BTreeSet<&String> = ends.iter().flat_map(|it| it.accounts.keys()).collect();
         let kinds = kinds.into_iter().map(|kind| {
-            let [from, to] = [begin, Some(end)]
-                .map(|it| it.and_then(|it| it.accounts.get(kind).copied()).unwrap_or(0));
-            (kind.as_str(), from, to)
+            (
+                kind.as_str(),
+                ends.each_ref().map(|it| it.accounts.get(kind).copied().unwrap_or_default()),
+            )
         });
-        for (name, from, to) in kinds.chain([("Sum", begin.map_or(0, |it| it.sum), end.sum)]) {
-            let sums =
-                [from, to.saturating_sub(from), to].map(|minor| Cell::Sum(minor, currency.clone()));
+        for (name, sides) in kinds.chain([("Sum", ends.each_ref().map(|it| it.total))]) {
+            let [from, to] = sides.map(|it| it.credit_minor - it.debit_minor);
+            let sides = sides.into_iter().flat_map(|it| [it.debit_minor, it.credit_minor]);
+            let sums = [from, to.saturating_sub(from), to]
+                .into_iter()
+                .chain(sides)
+                .map(|minor| Cell::Sum(minor, currency.clone()));
             rows.push([currency.as_str().into(), name.into()].into_iter().chain(sums).collect());
         }
     }
     Table {
         name: "Trial balance",
-        columns: vec!["Currency", "Accounts", "Opening", "Change", "Closing"],
+        columns: vec![
+            "Currency",
+            "Accounts",
+            "Opening",
+            "Change",
+            "Closing",
+            "Opening debit",
+            "Opening credit",
+            "Closing debit",
+            "Closing credit",
+        ],
         rows,
     }
 }

@@ -13,7 +13,7 @@ use crate::service::accounts::recovered::RecoveryHistory;
 use crate::service::command::{Call, Command, file, find};
 use crate::service::error::Problem;
 use crate::service::period::DateRange;
-use crate::service::{Service, parse};
+use crate::service::{Service, account_ref};
 use crate::storage::db::{Database, change_requests, holds, payments, slips, tills};
 use crate::storage::journal::StoreError;
 use hundi_journal::account::CustomerId;
@@ -87,7 +87,10 @@ async fn fold_rows<T: Send + 'static>(
 ) -> Result<T, Problem> {
     let zone = app.state.config.zone.clone();
     let time = days.to_timestamps(&zone);
-    let account: Option<CustomerId> = filter.account.map(|it| parse(&it, "account")).transpose()?;
+    let account = match &filter.account {
+        Some(it) => Some(account_ref::resolve(app, it).await?),
+        None => None,
+    };
     let currency =
         filter.currency.map(|it| parse_currency(&it)).transpose().map_err(Problem::input)?;
     let sums = filter.min_minor.unwrap_or(0)..=filter.max_minor.unwrap_or(u64::MAX);

@@ -9,6 +9,7 @@ use crate::service::posting::lookup;
 use crate::service::posting::transfer::Transfer;
 use crate::storage::db::risk;
 use hundi_journal::hold::HoldTerms;
+use hundi_risk::DAY;
 use hundi_risk::life::{Payment, PaymentSource};
 use hundi_risk::rules::{Action, Attempt, Rule, judge};
 use tokio::sync::MutexGuard;
@@ -30,36 +31,32 @@ pub(crate) async fn screen<'a>(
 ) -> Result<ScreenedPayment<'a>, Problem> {
     let (policy, Transfer { id: PaymentId(reference), from, currency, amount, terms, .. }) =
         (Policy::current(app).await?, paid.clone());
-    let rules: Vec<Rule> = policy
-        .enabled_rules()
-        .map(|it| it.rule)
-        .filter(|it| amount > to_minor_units(it.above, currency))
-        .collect();
+    let mut rules: Vec<Rule> = policy.enabled_rules().map(|it| it.rule).collect();
     if rules.is_empty() || me.owns(&paid.to()) {
         return Ok(ScreenedPayment { held: None, _payer_lock: None });
     }
     let guard = Some(
         app.risk.payer_locks[usize::from(from.0[15]) % app.risk.payer_locks.len()].lock().await,
     );
-    let account_history = history::load(
-        app,
-        from,
-        currency,
-        rules.iter().map(|it| it.rule.horizon()).max().unwrap_or(0),
-    )
-    .await?;
-    let to = paid.payee().unwrap_or(paid.to());
-    let payee = app.with_db(move |db| {
-        Ok((to, terms.place.map(|_| risk::place(db, &to)).transpose()?.flatten()))
-    });
-    let ((payee, shop), at) = (payee.await?, app.clock.now());
+    let to = paid.payee().unwrap_or(history::BEARER);
     let payment = &Payment {
-        at,
+        at: app.clock.now(),
         minor: amount.minor(),
-        to: payee.0,
+        to: to.0,
         has_arrived: true,
         by: PaymentSource::Account(reference),
     };
+    // Most payments are small and exempt, which a day of history is enough to show.
+    if rules.iter().all(|it| amount <= to_minor_units(it.above, currency)) {
+        let recent = history::load_from_journal(app, from, currency, DAY).await?;
+        rules.retain(|it| !it.exempts(&recent.at(app.clock.now()), payment));
+    }
+    let Some(horizon) = rules.iter().map(Rule::horizon).max() else {
+        return Ok(ScreenedPayment { held: None, _payer_lock: guard });
+    };
+    let account_history = history::load(app, from, currency, horizon.max(DAY)).await?;
+    let shop = app.with_db(move |db| terms.place.map_or(Ok(None), |_| risk::place(db, &to)));
+    let (shop, at) = (shop.await?, app.clock.now());
     let kilometres = terms.place.zip(shop).map(|(payer, shop)| payer.kilometres(&shop));
     let attempt = Attempt {
         before: account_history.at(at),

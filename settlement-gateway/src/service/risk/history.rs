@@ -32,6 +32,8 @@ use std::collections::BTreeMap;
 /// Journal events to read per account and per device: (initial page size, maximum total).
 const EVENT_LIMITS: (usize, usize) = (128, 2_048);
 const DEVICES_MAX: usize = 8;
+/// Stands for the unknown payees of vouchers and tokens, so that rules add these up.
+pub(super) const BEARER: CustomerId = CustomerId([0; 16]);
 
 /// A snapshot of the journal, with a map from devices to their owners.
 pub(super) struct JournalSnapshot {
@@ -74,13 +76,17 @@ impl JournalSnapshot {
                     return None;
                 }
                 let payee = EscrowId::of(&to).map_or(Some(to), |escrow| self.escrow_payee(escrow));
+                let intended = match &event.change {
+                    Change::HoldOpened { hold, .. } => hold.terms.payee.unwrap_or(BEARER),
+                    _ => to,
+                };
                 let (at, minor, by) = (event.at, amount.minor(), PaymentSource::Account(reference));
                 Some((
                     from,
                     Payment {
                         at,
                         minor,
-                        to: payee.unwrap_or(to).0,
+                        to: payee.unwrap_or(intended).0,
                         has_arrived: payee.is_some(),
                         by,
                     },
@@ -209,6 +215,17 @@ pub(super) async fn load(
     currency: Currency,
     seconds: u64,
 ) -> Result<AccountHistory, Problem> {
+    let history = load_from_journal(app, account, currency, seconds).await?;
+    app.with_db(move |db| add_customer_data(db, &account, currency, history)).await
+}
+
+/// Like [`load`], without the data of [`add_customer_data`].
+pub(super) async fn load_from_journal(
+    app: &Service,
+    account: CustomerId,
+    currency: Currency,
+    seconds: u64,
+) -> Result<AccountHistory, Problem> {
     let (books, now) = (JournalSnapshot::capture(app).await?, app.clock.now());
     let (keys, devices): (Vec<_>, Vec<_>) =
         app.bank.ask(move |bank| devices(bank, &account, now)).await?.into_iter().unzip();
@@ -224,15 +241,17 @@ pub(super) async fn load(
         // Clamp future timestamps, which occur if the gateway's clock was once ahead.
         let paid: BTreeMap<u64, Payment> =
             paid.map(|(number, it)| (number, Payment { at: it.at.min(now), ..it })).collect();
+        let mut payments = Vec::from_iter(paid.into_values());
+        payments.sort_by_key(|it| it.at);
         journal.sound().map(|()| AccountHistory {
             since,
             devices,
-            payments: paid.into_values().collect(),
+            payments,
+            unit: 10_u64.pow(decimals(currency)),
             ..AccountHistory::default()
         })
     });
-    let history = read.await?;
-    app.with_db(move |db| add_customer_data(db, &account, currency, history)).await
+    read.await
 }
 
 /// Loads the history of every account that has a device or has paid since `from`. Scans the whole

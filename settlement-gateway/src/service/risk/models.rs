@@ -3,7 +3,7 @@
 //! Training runs in the CLI, never in the gateway process that settles payments.
 
 use super::{Policy, history, rules};
-use crate::dto::risk::{Comparison, Model, Policy as PolicyResponse, TierComparison, UseModel};
+use crate::dto::risk::{Comparison, Model, RiskSettings, TierComparison, UseModel};
 use crate::dto::staff::Role::Reviewer;
 use crate::service::command::{Call, Command, NoParams, change, file, read};
 use crate::service::error::Problem;
@@ -97,7 +97,7 @@ async fn compare(Call { app, at: model, .. }: Call) -> Result<Comparison, Proble
 async fn activate(
     Call { app, .. }: Call,
     UseModel { model }: UseModel,
-) -> Result<PolicyResponse, Problem> {
+) -> Result<RiskSettings, Problem> {
     load_scorecard(&app, model).await?;
     app.with_db(move |db| risk::use_model(db, model)).await?;
     app.state.invalidate_caches();

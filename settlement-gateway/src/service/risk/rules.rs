@@ -2,7 +2,8 @@
 
 use super::{Policy, history};
 use crate::dto::risk::{
-    ChangeRule, Policy as PolicyResponse, ReviewCause, SetRule, State, Trial, TrialCount,
+    ChangeLargeRule, ChangeRule, Policy as PolicyResponse, ReviewCause, RiskSettings, SetRule,
+    State, Trial, TrialCount,
 };
 use crate::dto::staff::Role::Reviewer;
 use crate::service::command::{Call, Command, change, find, read};
@@ -20,6 +21,7 @@ pub(super) fn commands() -> Vec<Command> {
             show(&call.app).await
         }),
         change(Reviewer, "/v1/risk/rule", "Set a fraud rule", set),
+        change(Reviewer, "/v1/risk/large", "Hold or refuse payments above an amount", set_large),
         find("/v1/risk/trial", "Backtest a rule on the last 30 days", backtest)
             .requires_role(Reviewer),
     ]
@@ -29,19 +31,22 @@ fn render_rule(rule: Rule) -> SetRule {
     SetRule { text: rule.words(), rule }
 }
 
-pub(super) async fn show(app: &Service) -> Result<PolicyResponse, Problem> {
+pub(super) async fn show(app: &Service) -> Result<RiskSettings, Problem> {
     let policy = Policy::current(app).await?;
-    Ok(PolicyResponse {
+    let large = Some(render_rule(policy.rule(Rule::LARGE)));
+    let policy = PolicyResponse {
         model: policy.model,
         card: policy.scorecard.clone(),
         tiers: app.state.config.limit_tiers.to_string(),
-        rules: Kind::ALL.map(|kind| render_rule(policy.rule(kind))).into(),
+        rules: Kind::ALL.map(|kind| render_rule(policy.rule(Rule::usual(kind)))).into(),
         models: app.with_db(risk::models).await?,
-    })
+    };
+    Ok(RiskSettings { policy, large })
 }
 
 fn apply_change(policy: &Policy, update: ChangeRule) -> Result<Rule, Problem> {
-    let was = policy.rule(update.rule);
+    let is_large = update.rule == Kind::Amount && update.threshold == Some(Rule::LARGE.threshold);
+    let was = policy.rule(if is_large { Rule::LARGE } else { Rule::usual(update.rule) });
     let rule = Rule {
         action: update.action.unwrap_or(was.action),
         threshold: update.threshold.unwrap_or(was.threshold),
@@ -52,17 +57,26 @@ fn apply_change(policy: &Policy, update: ChangeRule) -> Result<Rule, Problem> {
     rule.check().map(|()| rule).map_err(Problem::input)
 }
 
-async fn set(Call { app, .. }: Call, body: ChangeRule) -> Result<PolicyResponse, Problem> {
+async fn set(Call { app, .. }: Call, body: ChangeRule) -> Result<RiskSettings, Problem> {
     // Invalidate the cached policy first: another gateway may have changed it.
     app.state.invalidate_caches();
     let policy = Policy::current(&app).await?;
     let (rule, last) = (apply_change(&policy, body)?, app.bank.ask(|bank| bank.events()).await?);
-    let was_on =
-        policy.enabled_rules().find(|it| it.rule.rule == rule.rule && rule.action != Action::Off);
+    let was_on = policy
+        .enabled_rules()
+        .find(|it| it.rule.name() == rule.name() && rule.action != Action::Off);
     let set = StoredRule { rule, after: was_on.map_or(last, |it| it.after) };
     app.with_db(move |db| risk::set_rule(db, &set)).await?;
     app.state.invalidate_caches();
     show(&app).await
+}
+
+async fn set_large(
+    call: Call,
+    ChangeLargeRule { action, above }: ChangeLargeRule,
+) -> Result<RiskSettings, Problem> {
+    let Rule { rule, threshold, until, .. } = Rule::LARGE;
+    set(call, ChangeRule { rule, action, threshold: Some(threshold), until, above }).await
 }
 
 async fn backtest(Call { app, .. }: Call, update: ChangeRule) -> Result<Trial, Problem> {

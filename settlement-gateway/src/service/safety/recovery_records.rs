@@ -16,6 +16,7 @@ use crate::dto::staff::Role;
 use crate::service::error::Problem;
 use crate::service::{Service, random};
 use crate::storage::db::aliases::Claim;
+use crate::storage::db::cash_debts::DeferredCorrection;
 use crate::storage::db::compat::Token;
 use crate::storage::db::delegate_keys::DelegateKey;
 use crate::storage::db::mandate_log;
@@ -155,6 +156,8 @@ pub(crate) enum Fact {
     },
     /// Assigns a key to a delegation. It precedes the key's enrolment.
     DelegateKey(DelegateKey),
+    /// A cash correction that leaves the customer in debt, or changes that debt.
+    CashCorrected(DeferredCorrection),
 }
 
 /// The assignment of an account to a customer login.
@@ -214,6 +217,7 @@ impl Fact {
             | Self::Till(_)
             | Self::TillExplained { .. }
             | Self::TillCash { .. }
+            | Self::CashCorrected(_)
             | Self::TokensIssued { .. }
             | Self::TokenSpent { .. }
             | Self::TokensRevoked { .. }
@@ -235,6 +239,7 @@ impl Fact {
                 | Self::TillExplained { .. }
                 | Self::AliasClaimed(_)
                 | Self::TillCash { .. }
+                | Self::CashCorrected(_)
                 | Self::TokensIssued { .. }
                 | Self::TokenSpent { .. }
                 | Self::RefundKey(_)

@@ -83,7 +83,7 @@ pub(crate) fn rules(db: &dyn Database) -> Result<Vec<StoredRule>, StoreError> {
 }
 
 pub(crate) fn set_rule(db: &dyn Database, set: &StoredRule) -> Result<(), StoreError> {
-    db.change(&put(&RULES, (set.rule.rule.name().as_bytes(), None), Some(&json!(set)))?).map(drop)
+    db.change(&put(&RULES, (set.rule.name().as_bytes(), None), Some(&json!(set)))?).map(drop)
 }
 
 pub(crate) fn models(db: &dyn Database) -> Result<Vec<Model>, StoreError> {

@@ -3,7 +3,7 @@
 use super::Database;
 use super::collections::Collection;
 use super::rows::SqlStatement;
-use crate::dto::cash::{CountAdjustment, Till};
+use crate::dto::cash::{BlindCount, CountAdjustment, Till};
 use crate::storage::journal::StoreError;
 use hundi_journal::account::CustomerId;
 use hundi_journal::input::Operation;
@@ -19,6 +19,8 @@ const CASH: Collection<String> = Collection::of("till cash");
 /// Maps each posting that corrects a mistaken cash transaction (see [`correction_key`]) to the id
 /// of the staff change request behind it.
 const CORRECTED: Collection<[u8; 16]> = Collection::of("correction");
+/// Blind counts, keyed by till and its number of transactions, and indexed by till.
+const BLIND_COUNTS: Collection<BlindCount> = Collection::of("blind count");
 
 fn key(teller: &str, currency: &str) -> Vec<u8> {
     format!("{teller} {currency}").into_bytes()
@@ -62,6 +64,28 @@ pub(crate) fn close(db: &dyn Database, closed: &Till) -> Result<(), StoreError> 
     let statements =
         [CLOSED.adding(till.as_bytes(), None, closed)?, OPEN.forgetting(&key(teller, currency))];
     db.change(&statements).map(drop)
+}
+
+/// Stores a blind count. If the same transactions were counted before, returns that count instead.
+pub(crate) fn add_blind_count(
+    db: &dyn Database,
+    till: [u8; 16],
+    count: BlindCount,
+) -> Result<BlindCount, StoreError> {
+    BLIND_COUNTS.add(
+        db,
+        &[&till[..], &count.transactions.to_be_bytes()].concat(),
+        Some(till),
+        count,
+    )
+}
+
+/// Lists a till's blind counts, oldest first.
+pub(crate) fn blind_counts(
+    db: &dyn Database,
+    till: &[u8; 16],
+) -> Result<Vec<BlindCount>, StoreError> {
+    BLIND_COUNTS.about_after(db, till, &[])
 }
 
 /// Returns a placeholder teller name for a till recovered from the journal. It is used if the real

@@ -64,6 +64,13 @@ fn have_a_day(tara: &Api, ravi: &Api, other: &Api, account: &str) {
 
     let sums = ["in_minor", "out_minor", "expected_minor"];
     assert_eq!(column(&tara.read("/v1/tills")["tills"], &sums), json!([[50_000, 20_000, 130_000]]));
+    let blind = |who: &Api, minor: u64| {
+        who.post(&format!("/v1/tills/{}/count", id(&till)), &json!({ "counted_minor": minor })).1
+    };
+    assert_eq!(blind(other, 1)["code"], "role");
+    let first = blind(tara, 131_000);
+    assert_eq!((&first["difference_minor"], &blind(tara, 130_000)), (&json!(1_000), &first));
+    assert_eq!(ravi.read(&sheet)["blind_counts"], json!([first]));
     let check = json!({ "path": close, "body": { "counted_minor": 630_001 } });
     assert_eq!(tara.ok("/v1/deeds/check", &check)["waits"], "sum");
     let count = deed(tara, &close, counted.clone(), "wrong change");
@@ -140,6 +147,10 @@ async fn a_tellers_day_is_in_the_journal_the_postings_and_the_auditors_file() {
         assert_eq!(file.sheet_names(), ["Audit", "Trial balance", "Journal", "Deeds", "Tills", "Staff changes", "Staff"]);
         let mut sheet = |name| file.worksheet_range(name).unwrap();
         assert!(sheet("Audit")[(5, 1)].to_string().starts_with("The books hold"));
+        let columns = &api.read("/v1/books")["columns"]["INR"];
+        assert_eq!(columns["accounts"]["nostro"], json!({ "debit_minor": 331_000, "credit_minor": 0 }));
+        assert_eq!(columns["total"], json!({ "debit_minor": 331_000, "credit_minor": 331_000 }));
+        assert_eq!(sheet("Trial balance").rows().next_back().unwrap()[7..], [3_310.0, 3_310.0].map(Data::Float));
         audited(api);
         assert_eq!((sheet("Journal").height(), sheet("Deeds").height(), &sheet("Tills")[(1, 10)]), (11, 14, &Data::Float(-10.0)));
 

@@ -4,7 +4,7 @@ use super::{ASHA, SHOP, after, asks, at_a_bank, close, limit, logged_in, mark, n
 use crate::client::Api;
 use crate::counter::customer;
 use crate::events::text;
-use crate::gateway::{balance, midday_zone, open, until};
+use crate::gateway::{advance, balance, midday_zone, open, until};
 use serde_json::{Value, json};
 use std::sync::atomic::{AtomicU32, Ordering};
 
@@ -65,7 +65,7 @@ async fn amount_and_new_payee_go_by_ones_own_history() {
                 pays(&asha, &stranger, 20_000),
                 pays(&asha, &stranger, 20_001)
             ],
-            [Value::Null, Value::Null, Value::Null]
+            [Value::Null, Value::Null, json!(["new_payee"])]
         );
         let refusals = bank.read(&format!("/v1/accounts/{ASHA}/refusals")).to_string();
         assert!(refusals.contains("(5 times the usual sum; a new payee)"), "{refusals}");
@@ -233,6 +233,48 @@ async fn a_rule_is_tried_on_the_last_month() {
         let cases = String::from_utf8(bank.download("/v1/risk/cases")).unwrap();
         let facts: Vec<&str> = cases.lines().skip(1).map(|it| &it[11..]).collect();
         assert_eq!(facts, ["0,0,0,2,0,0,0,0,0,0", "30,15,100,2,0,0,30,0,100,0"]);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn nominal_split_and_escalating_payments_do_not_make_a_payee_known() {
+    at_a_bank(|bank, people| {
+        let (asha, _) = customer(bank, &people, "Asha", "+91 98765 43210", 100_000);
+        let key =
+            asha.ok("/v1/keys", &json!({ "name": "Outlives the session", "rights": ["pay_out"] }));
+        let client = asha.with_token(text(&key["secret"]));
+        let [first, second] = [12, 13].map(|seed| open(bank, "Ravi", seed, 100, 100).1);
+        rule(bank, json!({ "rule": "new_payee", "action": "refuse", "above": 10 }));
+        let passes =
+            |to: &str, amounts: [u64; 3]| amounts.map(|it| pays(&client, to, it).is_null());
+        assert_eq!(passes(&first, [1, 15_000, 1_000]), [true, false, false]);
+        assert_eq!(passes(&second, [500, 500, 500]), [true, true, false]);
+        let voucher = |key| asha.move_by(key, "/v1/vouchers", &json!({ "amount_minor": 600 })).0;
+        assert_eq!(["a", "b"].map(voucher), [200, 403]);
+        advance(bank, 86_400);
+        assert_eq!(passes(&first, [15_000, 1_000, 1_001]), [false, true, false]);
+        assert_eq!(passes(&second, [5_001, 5_000, 5_000]), [false, true, false]);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn large_and_unusual_amounts_add_up_per_payee() {
+    after(40, 51, |bank, people, phone| {
+        let (asha, (_, other)) = (logged_in(&people, &phone), open(bank, "Ravi", 12, 100, 100));
+        rule(bank, json!({ "rule": "amount", "action": "refuse" }));
+        assert_eq!(
+            [40_000, 40_000, 15_000].map(|it| pays(&asha, SHOP, it).is_null()),
+            [true, false, true]
+        );
+        let set = bank.ok("/v1/risk/large", &json!({ "action": "hold", "above": 10 }));
+        assert_eq!([&set["large"]["action"], &set["rules"][1]["action"]], ["hold", "refuse"]);
+        let pay = |minor: u64| {
+            let body = json!({ "to": other, "amount_minor": minor, "may_wait": true });
+            asha.move_by(&format!("large-{minor}"), "/v1/payments", &body).0
+        };
+        assert_eq!([1_001, 600, 400, 1].map(pay), [202, 200, 200, 202]);
     })
     .await;
 }

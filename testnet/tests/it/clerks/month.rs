@@ -61,6 +61,8 @@ fn a_teller_works_from_float_to_count_and_the_month_goes_to_an_auditor() {
     follow(&tara, "Tills");
     follow(&tara, "View or count");
     tara.write("#field-counted_minor", "2290").unwrap();
+    assert_eq!(tara.run("return document.body.innerText.includes('6,800')").unwrap(), false);
+    tara.press("Record count").unwrap();
     tara.sees("₹4,510.00 short.").unwrap();
     keep(&tara, "desk-count");
     let wrong: Value = desk.client().get("/v1/deeds?slip=118").unwrap();

@@ -47,8 +47,8 @@ pub(super) const FEATURE: Feature = Feature {
     },
 };
 
-/// The bank's rule holds every payment above this.
-pub(super) const REVIEW_ABOVE: u64 = 100_000;
+/// The bank's rule holds every payment above this. Ordinary payments never add up to it.
+pub(super) const REVIEW_ABOVE: u64 = 10_000_000;
 const HELD_MAX: usize = 10;
 
 #[derive(Clone, Copy, PartialEq, Eq)]

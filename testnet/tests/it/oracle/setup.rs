@@ -33,7 +33,7 @@ pub(super) fn populate(cluster: &Cluster, seed: u64) -> Result<(Model, Draw)> {
         let app_id = text(&post("/api/auth/register", form)?["user"]["id"]);
         let account = app_id.replace('-', "");
         model.owned[customer] =
-            if tokens::PAYERS.contains(&customer) { 100_000_000 } else { 50_000 };
+            if tokens::PAYERS.contains(&customer) { 10_000_000_000 } else { 50_000 };
         post(&format!("/v1/holders/{account}/tier"), json!({ "tier": 3 }))?;
         post(
             &format!("/v1/accounts/{account}/fund"),

@@ -3,6 +3,7 @@
 
 use super::sources::{self, Source};
 use super::{Class, classify, gstr1};
+use crate::service::account_ref;
 use crate::service::current_customer::Call;
 use crate::service::error::Problem;
 use crate::service::period::{DateRange, parse_day};
@@ -11,7 +12,6 @@ use crate::service::validate;
 use crate::storage::db::Database;
 use crate::storage::db::statement_labels::{LABELS, LineLabel, StoredLabel, TaxTreatment};
 use crate::storage::journal::StoreError;
-use hundi_journal::account::CustomerId;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 use utoipa::ToSchema;
@@ -73,17 +73,17 @@ pub(super) async fn set(
         )
         .with_code("no-line")
     };
-    let (day, account) = parse_day(&body.date)
-        .ok()
-        .zip(body.account.parse::<CustomerId>().ok())
-        .ok_or_else(no_line)?;
+    let day = parse_day(&body.date).map_err(|_| no_line())?;
     let sources = sources::resolve(&app, &me, &at).await?;
     let source = sources
         .iter()
-        .find(|it| it.account == account && it.shows_lines && it.since <= day)
+        .find(|it| {
+            account_ref::names(&body.account, it.account) && it.shows_lines && it.since <= day
+        })
         .ok_or_else(no_line)?;
     let (period, classes) =
-        classify::read(&app, (account, &source.row), DateRange { from: day, to: day }).await?;
+        classify::read(&app, (source.account, &source.row), DateRange { from: day, to: day })
+            .await?;
     let (_, class) = period
         .movements
         .iter()

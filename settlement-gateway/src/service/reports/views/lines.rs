@@ -1,6 +1,7 @@
 //! A view's lines, filtered and paged, newest first.
 
 use super::{Flow, View, classify};
+use crate::service::account_ref;
 use crate::service::current_customer::Call;
 use crate::service::error::Problem;
 use crate::storage::db::statement_labels::LineLabel;
@@ -112,7 +113,7 @@ fn matching(view: &View, query: &LinesQuery) -> BTreeSet<Position> {
     for lines in view.detailed() {
         let source = &lines.source;
         if !allows(&query.currency, &source.row.currency.code())
-            || !allows(&query.account, &source.account.to_string())
+            || query.account.as_ref().is_some_and(|it| !account_ref::names(it, source.account))
         {
             continue;
         }

@@ -78,6 +78,7 @@ impl Fact {
             }
             Self::SheetCancelled { reference } => vec![cancel_stmt(&reference)?],
             Self::TillCash { till, reference } => tills::assign_cash_stmts(&till, &reference)?,
+            Self::CashCorrected(it) => vec![it.insert_stmt()?],
             Self::RefundKey(key) => key.store_stmts(),
             Self::TokensIssued { ref tokens } => tokens
                 .iter()

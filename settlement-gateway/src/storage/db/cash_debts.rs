@@ -1,0 +1,32 @@
+//! Cash corrections that the account's balance did not cover, projected from the journal.
+
+use super::collections::Collection;
+use super::rows::SqlStatement;
+use crate::storage::journal::StoreError;
+use borsh::{BorshDeserialize, BorshSerialize};
+use serde::{Deserialize, Serialize};
+
+/// Keyed by cash transaction and sequence number, and indexed by account.
+pub(crate) const DEFERRED: Collection<DeferredCorrection> = Collection::of("deferred correction");
+
+/// Sets a cash transaction's amount. The difference is posted as the balance allows.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
+)]
+pub(crate) struct DeferredCorrection {
+    pub(crate) account: [u8; 16],
+    /// The cash transaction's reference.
+    pub(crate) of: [u8; 16],
+    /// The position among all corrections of the transaction. The first record for a position wins.
+    pub(crate) sequence: u8,
+    /// The ID of the change request.
+    pub(crate) request: [u8; 16],
+    pub(crate) at: u64,
+    pub(crate) corrected_minor: u64,
+}
+
+impl DeferredCorrection {
+    pub(crate) fn insert_stmt(&self) -> Result<SqlStatement, StoreError> {
+        DEFERRED.adding(&[&self.of[..], &[self.sequence]].concat(), Some(self.account), self)
+    }
+}
