@@ -438,6 +438,22 @@ fn tills_survive_with_their_cash_and_counts() {
 
 #[test]
 #[ignore = "long: many restores"]
+fn a_cash_debt_survives_restores_and_is_collected_once() {
+    let mut site = Site::new();
+    let ([(_, id)], bank, of) = (site.customers(0), site.bank(), "0d".repeat(16));
+    let account = format!("/v1/accounts/{id}");
+    site.back_up();
+    bank.ok(&format!("{account}/fund"), &json!({ "amount_minor": 500, "reference": of }));
+    bank.ok("/v1/operations", &json!({ "kind": "withdraw", "account": id, "amount_minor": 200 }));
+    bank.ok(&format!("{account}/correct"), &json!({ "of": of, "corrected_minor": 50 }));
+    site.survives(|bank, _| assert_eq!(bank.read(&account)["owes_minor"], 150));
+    site.bank().ok(&format!("{account}/fund"), &json!({ "amount_minor": 400 }));
+    crate::gateway::until(&site.bank(), &account, |it| it["owes_minor"] == 0);
+    site.survives(|bank, _| assert_eq!(bank.read(&account)["balance_minor"], 250));
+}
+
+#[test]
+#[ignore = "long: many restores"]
 fn a_stopped_bank_pauses_and_revokes_and_older_facts_do_not_undo_that() {
     let mut site = Site::new();
     let [(login, account)] = site.customers(0);

@@ -11,6 +11,7 @@ mod host;
 mod http;
 mod model;
 mod offline;
+mod orders;
 mod payments;
 mod requests;
 mod run;
@@ -24,6 +25,7 @@ use run::Plan;
 const FEATURES: &[Feature] = &[
     cash::FEATURE,
     payments::FEATURE,
+    orders::FEATURE,
     requests::FEATURE,
     bills::FEATURE,
     vouchers::FEATURE,

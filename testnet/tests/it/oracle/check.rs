@@ -2,7 +2,7 @@
 
 use super::http::{Client, Request, list, number};
 use super::model::Model;
-use super::{bills, offline, payments};
+use super::{bills, offline, orders, payments};
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
@@ -29,12 +29,15 @@ impl Observed {
         let frozen = holds.iter().find(|it| it["hold"].is_null());
         ensure!(frozen.is_none(), "a hold has lost its terms: {}", frozen.unwrap());
         let reviews = list(&self.reviews["reviews"]);
-        let is_bill =
-            |hold: &&Value| reviews.iter().all(|it| it["id"] != hold["hold"]["reference"]);
+        let bills = Vec::from_iter(holds.iter().filter(|hold| {
+            let id = &hold["hold"]["reference"];
+            reviews.iter().all(|it| it["id"] != *id)
+                && !model.orders.iter().any(|it| it.has_payment(id))
+        }));
         for (customer, id) in ids.iter().enumerate() {
             let account =
                 accounts.iter().find(|it| it["account"] == *id).context("an account is gone")?;
-            let shares = holds.iter().filter(is_bill).flat_map(|it| list(&it["hold"]["shares"]));
+            let shares = bills.iter().flat_map(|it| list(&it["hold"]["shares"]));
             let shares = shares.filter(|it| it["from"] == *id && it["is_paid"] == true);
             // A fraud flag is a review without a payment.
             let reviewed =
@@ -42,7 +45,12 @@ impl Observed {
             let in_review = reviewed.map(|it| number(&it["payment"]["amount_minor"])).sum();
             let in_bills = shares.map(|it| number(&it["amount_minor"])).sum();
             for (what, seen, expected) in [
-                ("in review", in_review, payments::held(model, customer)),
+                (
+                    "in review",
+                    in_review,
+                    payments::held(model, customer)
+                        + orders::in_review(model, customer).sum::<u64>(),
+                ),
                 ("in bills", in_bills, bills::held(model, customer)),
                 ("reserved", number(&account["reserved_minor"]), offline::held(model, customer)),
                 ("of debt", number(&account["owes_minor"]), 0),
@@ -79,4 +87,12 @@ pub(super) fn sheets(client: &Client, model: &Model, ids: &[String]) -> Result<(
         ensure!(is_right, "expected {} of customer {} in {shown}", sheet.held(model), sheet.from);
     }
     Ok(())
+}
+
+/// Checks the status and amounts of every order.
+pub(super) fn orders(client: &Client, model: &Model) -> Result<()> {
+    model.orders.iter().try_for_each(|order| {
+        let request = Request::staff(format!("/v1/orders/{}", order.id), Value::Null);
+        order.check(model.now, &client.ok(0, &request)?)
+    })
 }

@@ -1,7 +1,7 @@
 //! The oracle's state: who owns what, and every promise that the bank has made. Amounts are in minor units.
 
 use super::http::Response;
-use super::{bills, offline, payments, requests, tokens, vouchers};
+use super::{bills, offline, orders, payments, requests, tokens, vouchers};
 use anyhow::{Result, ensure};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -26,6 +26,7 @@ pub(super) struct Model {
     /// The first successful response for each idempotency key.
     responses: BTreeMap<String, Value>,
     pub(super) payments: Vec<payments::Payment>,
+    pub(super) orders: Vec<orders::Order>,
     pub(super) requests: Vec<requests::MoneyRequest>,
     pub(super) bills: Vec<bills::Bill>,
     pub(super) sheets: Vec<vouchers::Sheet>,

@@ -3,7 +3,7 @@
 use super::action::{Action, Draw, Feature, operation};
 use super::http::{Request, text};
 use super::model::{Customer, DAY, HOUR, Model};
-use super::tokens;
+use super::{orders, tokens};
 use anyhow::ensure;
 use serde_json::json;
 
@@ -95,6 +95,10 @@ pub(super) fn held(model: &Model, customer: Customer) -> u64 {
     waiting(model, customer).map(|it| it.amount).sum()
 }
 
+pub(super) fn has_too_many_reviews(model: &Model, from: Customer) -> bool {
+    waiting(model, from).count() + orders::in_review(model, from).count() >= HELD_MAX
+}
+
 fn pay(_: &Model, draw: &mut Draw) -> Option<Action> {
     let (from, to) = draw.pair();
     Some(payment(draw, from, to))
@@ -125,7 +129,7 @@ fn pay_reviewed(model: &Model, draw: &mut Draw) -> Option<Action> {
             Some(State::Withdrawn | State::Expired) => return response.refused(&["not-released"]),
             Some(State::Held) => response.expect(202)?,
             Some(State::Paid | State::Released) => response.expect(200)?,
-            None if waiting(model, from).count() >= HELD_MAX => {
+            None if has_too_many_reviews(model, from) => {
                 return response.refused(&["many-wait", "paused"]);
             }
             None => {}

@@ -234,6 +234,7 @@ impl Run {
     /// Checks all money after something that is no request.
     pub(super) fn check(&mut self) -> Result<()> {
         self.judge(&[])?;
+        check::orders(&self.cluster.client, &self.model)?;
         check::sheets(&self.cluster.client, &self.model, &self.draw.accounts)
     }
 
