@@ -543,6 +543,7 @@ impl Application {
         intakes.spawn(crate::service::accounts::cash_debts::run(Arc::clone(&shared)));
         intakes.spawn(sweeps::run(Arc::clone(&shared)));
         intakes.spawn(crate::service::posting::holds::run(Arc::clone(&shared)));
+        intakes.spawn(crate::service::orders::expiry::run(Arc::clone(&shared)));
         intakes.spawn(crate::service::risk::auto_limits::run(Arc::clone(&shared)));
         intakes.spawn(crate::service::risk::monitoring::run(Arc::clone(&shared)));
         intakes.spawn(crate::service::system::crashes::run(Arc::clone(&shared)));

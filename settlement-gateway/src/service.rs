@@ -20,6 +20,7 @@ pub(crate) mod idempotency;
 pub(crate) mod input;
 pub(crate) mod mandates;
 pub(crate) mod offline;
+pub(crate) mod orders;
 pub(crate) mod payments;
 mod period;
 pub(crate) mod policy;

@@ -45,6 +45,9 @@ pub(crate) enum Step {
     /// A command that is built from the state that it applies to.
     Computed(Box<dyn FnOnce(&Bank) -> Input + Send>),
     Submission(Submission, Option<SubmissionPermits>),
+    /// Rejects the remaining steps if the journal has this record. A stopped bank rejects them too,
+    /// because a rebuild may yet recover the record. It has no output.
+    RequireUnused([u8; 16]),
 }
 
 /// Semaphore permits that bound how much work untrusted clients can queue. They travel with the
@@ -58,7 +61,7 @@ pub(crate) struct SubmissionPermits {
 impl Step {
     pub(crate) fn items(&self) -> usize {
         match self {
-            Step::Input(_) | Step::Computed(_) => 0,
+            Step::Input(_) | Step::Computed(_) | Step::RequireUnused(_) => 0,
             Step::Submission(submission, _) => submission.len(),
         }
     }
@@ -90,6 +93,16 @@ impl BankHandle {
     /// # Errors
     /// Returns the first rejection. Changes made by earlier inputs are not rolled back.
     pub async fn handle(&self, inputs: Vec<Input>) -> Result<Vec<Outputs>, AskBankError> {
+        self.handle_unless_recorded(None, inputs).await
+    }
+
+    /// Like [`BankHandle::handle`], but runs nothing if the journal has a record with the ID
+    /// `record`. No gateway can write in between.
+    pub(crate) async fn handle_unless_recorded(
+        &self,
+        record: Option<[u8; 16]>,
+        inputs: Vec<Input>,
+    ) -> Result<Vec<Outputs>, AskBankError> {
         // Decode on the caller's task, to keep that work off the one thread that all ledger
         // requests share.
         let step = |input| match input {
@@ -98,7 +111,8 @@ impl BankHandle {
             }
             input => Step::Input(input),
         };
-        self.decide(inputs.into_iter().map(step).collect()).await
+        let guard = record.map(Step::RequireUnused);
+        self.decide(guard.into_iter().chain(inputs.into_iter().map(step)).collect()).await
     }
 
     /// Builds a command from the current state and runs it. No gateway can write in between.

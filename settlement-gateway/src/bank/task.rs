@@ -39,8 +39,10 @@ use data_encoding::HEXLOWER;
 use hundi_journal::bank::Bank;
 use hundi_journal::event::Event;
 use hundi_journal::input::Keys;
+use hundi_journal::operation::OperateError;
 use hundi_journal::output::{Notification, Outputs};
 use hundi_journal::prepare::Submission;
+use hundi_journal::refusal::HandleError;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -200,7 +202,7 @@ impl Group {
         });
         let submissions = steps.filter_map(|step| match step {
             Step::Submission(submission, _) => Some(submission),
-            Step::Input(_) | Step::Computed(_) => None,
+            Step::Input(_) | Step::Computed(_) | Step::RequireUnused(_) => None,
         });
         submissions.collect()
     }
@@ -544,6 +546,13 @@ impl BankThread {
                 Step::Computed(build) => {
                     let input = build(&self.bank);
                     self.bank.decide(now, entropy, input, &self.keys).map(with_events)
+                }
+                Step::RequireUnused(_) if self.bank.fault().is_some() => Err(HandleError::Stopped),
+                Step::RequireUnused(id) => {
+                    match self.bank.past().record(&self.bank.network().id(), id) {
+                        Some(_) => Err(OperateError::Reference.into()),
+                        None => continue,
+                    }
                 }
                 Step::Submission(submission, _room) => {
                     self.batch.items += submission.len();

@@ -32,6 +32,9 @@ pub(crate) const IN_FLIGHT_ITEMS_MAX: usize = 64 << 10;
 /// idle clients from holding capacity.
 pub(crate) const SUBMIT_TIME_MAX: Duration = Duration::from_secs(30);
 
+/// Maximum length of a payment's memo, in characters.
+pub(crate) const MEMO_CHARS_MAX: usize = 140;
+
 /// Maximum body size of ordinary JSON requests, which have only a few fields.
 pub(crate) const JSON_BYTES_MAX: usize = 64 * 1024;
 

@@ -9,6 +9,7 @@ pub(crate) mod execute;
 pub(crate) mod kyc_limits;
 pub(crate) mod list;
 mod online_history;
+pub(crate) mod order_payment;
 pub(crate) mod pay;
 pub(crate) mod payees;
 pub(crate) mod payment_codes;

@@ -5,6 +5,7 @@ pub(crate) mod holds;
 pub(crate) mod instruction;
 pub(crate) mod kill_switches;
 pub(crate) mod lookup;
+pub(crate) mod order_log;
 pub(crate) mod post;
 pub(crate) mod review_holds;
 pub(crate) mod status;

@@ -17,6 +17,7 @@ use super::offline::{
     clearing, double_spends, exposure, grants, imports, integrity, limits, settlement_status,
     villages,
 };
+use super::orders;
 use super::payments::{
     aliases, complaints, contacts, detail, list, pay, receipt_codes, refunds, requests,
     split_bills, sweep_rules,
@@ -66,6 +67,7 @@ pub(crate) static ADMIN_COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
         ("Payments", vec![complaints::commands(), list::commands()]),
         ("Payments", vec![holds::commands(), kill_switches::commands()]),
         ("Payments", vec![detail::commands(), detail::admin_commands(), refunds::admin_commands()]),
+        ("Orders", vec![orders::admin_commands()]),
         ("Vouchers", vec![vouchers::commands()]),
         (
             "Customers",
@@ -132,6 +134,7 @@ pub(crate) static CUSTOMER_COMMANDS: LazyLock<Vec<Command<CurrentCustomer>>> =
                 "Delegates and minors",
                 vec![mandates::commands(), super::events::family::digest::commands()],
             ),
+            ("Orders", vec![orders::commands()]),
             ("Vouchers", vec![customer_issued::commands()]),
             ("Reports", vec![consents::commands(), views::commands()]),
             ("Events", vec![feed::commands(), webhooks::commands(AccessLevel::OwnerOrApiKey)]),

@@ -36,6 +36,7 @@ pub(crate) mod mandate_spending;
 pub(crate) mod mandates;
 pub(crate) mod migrations;
 pub(crate) mod notes;
+pub(crate) mod orders;
 pub(crate) mod passkeys;
 pub(crate) mod payment_approvals;
 pub(crate) mod payments;

@@ -9,7 +9,7 @@ const ORDER: &[&str] = &[
     "base", "dto", "keys", "storage", "config", "telemetry", "bank", "recovery",
     "service", "service/safety", "service/audit_log", "service/auth", "service/posting",
     "service/accounts", "service/risk", "service/policy", "service/offline", "service/payments",
-    "service/mandates", "service/vouchers",
+    "service/mandates", "service/orders", "service/vouchers",
     "service/compat", "service/customers", "service/approvals", "service/reports",
     "service/events", "service/system",
     "jobs", "http", "http/admin", "http/public", "http/compat",

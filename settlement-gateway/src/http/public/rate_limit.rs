@@ -9,11 +9,20 @@ use axum::response::Response;
 use governor::middleware::StateInformationMiddleware;
 use governor::state::keyed::DefaultKeyedStateStore;
 use governor::{Quota, RateLimiter};
+use std::num::NonZeroU32;
 
 /// Number of tracked callers at which idle ones are evicted from a rate limiter.
 const CALLERS_MAX: usize = 100_000;
-const PAYMENT_ROUTES: [&str; 3] =
-    ["/v1/payments", "/v1/payments/{id}/refunds", "/v1/requests/{id}/accept"];
+const PAYMENT_ROUTES: [&str; 4] = [
+    "/v1/payments",
+    "/v1/payments/{id}/refunds",
+    "/v1/requests/{id}/accept",
+    "/v1/orders/{id}/pay",
+];
+/// Prefixes of the routes that a shop calls for its sales. They have their own, larger quotas.
+const MERCHANT_ROUTES: [&str; 5] =
+    ["/v1/orders", "/v1/refunds", "/v1/payment-links", "/v1/tills", "/v1/settlements"];
+const MERCHANT_FACTOR: NonZeroU32 = NonZeroU32::new(50).unwrap();
 
 type Limiter =
     RateLimiter<String, DefaultKeyedStateStore<String>, Clock, StateInformationMiddleware>;
@@ -23,6 +32,7 @@ type Limiter =
 pub(super) struct RateLimits {
     payments: [(Limiter, Quota); 1],
     others: [(Limiter, Quota); 2],
+    merchant: [(Limiter, Quota); 2],
 }
 
 /// The caller's remaining quota under the rate limit that is closest to exhaustion.
@@ -62,13 +72,16 @@ impl RemainingQuota {
 impl RateLimits {
     pub(super) fn new(rules: &ApiClientPolicy, clock: &Clock) -> Self {
         let limit = |quota| (Limiter::new(quota, Default::default(), clock.clone()), quota);
-        let others = [
-            Quota::per_minute(rules.requests_per_minute),
-            Quota::per_hour(rules.requests_per_hour),
-        ];
+        let quotas = |factor| {
+            [
+                Quota::per_minute(rules.requests_per_minute.saturating_mul(factor)),
+                Quota::per_hour(rules.requests_per_hour.saturating_mul(factor)),
+            ]
+        };
         Self {
             payments: [limit(Quota::per_minute(rules.payments_per_minute))],
-            others: others.map(limit),
+            others: quotas(NonZeroU32::MIN).map(limit),
+            merchant: quotas(MERCHANT_FACTOR).map(limit),
         }
     }
 
@@ -81,7 +94,14 @@ impl RateLimits {
     ) -> (Option<RemainingQuota>, Result<(), Problem>) {
         let is_payment = is_change && PAYMENT_ROUTES.contains(&path);
         let mut nearest: Option<RemainingQuota> = None;
-        for (limiter, quota) in if is_payment { &self.payments[..] } else { &self.others } {
+        let limits = if is_payment {
+            &self.payments[..]
+        } else if MERCHANT_ROUTES.iter().any(|it| path.starts_with(it)) {
+            &self.merchant
+        } else {
+            &self.others
+        };
+        for (limiter, quota) in limits {
             if limiter.len() >= CALLERS_MAX {
                 limiter.retain_recent();
             }

@@ -1,12 +1,11 @@
 //! Cash transaction metadata: validation of the memo and paper slip number shown on statements, and
 //! the reference format that identifies corrections in the books.
 
+use crate::base::bounds::MEMO_CHARS_MAX;
 use crate::service::error::Problem;
 use crate::service::validate;
 use hundi_node::money::plain_digit;
 
-/// Maximum length of a payment memo, in characters.
-const MEMO_CHARS_MAX: usize = 140;
 /// Maximum length of a paper slip's number, in characters.
 const SLIP_CHARS_MAX: usize = 40;
 

@@ -54,7 +54,9 @@ pub(crate) fn customer_scopes((is_change, path): Route) -> RequiredScopes {
         (true, _, "/v1/requests" | "/v1/requests/{id}/withdraw" | "/v1/vouchers/take") => {
             Some(&[TakePayments])
         }
-        (true, _, "/v1/payments/{id}/refunds") => Some(&[Refund]),
+        (true, _, "/v1/payments/{id}/refunds" | "/v1/orders/{id}/refunds") => Some(&[Refund]),
+        (true, _, "/v1/orders/{id}/pay") => Some(&[PayOut]),
+        (true, "orders", _) => Some(&[TakePayments]),
         (true, "payments" | "requests" | "holds" | "vouchers", _) => Some(&[PayOut]),
         (true, ..) => None,
     }

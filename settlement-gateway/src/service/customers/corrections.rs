@@ -47,6 +47,10 @@ async fn close(Call { app, at: account, .. }: Call) -> Result<Account, Problem> 
     let [in_sheets, in_holds] = holds::escrowed_amounts(&app, customer).await?;
     for (sum, advice) in [
         (
+            holds::incoming_for_orders(&app, customer).await?,
+            "is held for this account's orders: capture or cancel them first",
+        ),
+        (
             tokens::owed(&app, customer).await?,
             "was paid with this account's tokens: wait up to 30 days for the shops to redeem them",
         ),

@@ -44,11 +44,13 @@ pub(crate) const RESTORED: &str = "books.restored";
 
 /// All event types that a webhook can subscribe to.
 #[rustfmt::skip]
-pub(crate) const TYPES: [&str; 64] = [
+pub(crate) const TYPES: [&str; 72] = [
     "payment.settled", "payment.rejected", "payment.contested", "payment.provisional", "payment.returned",
     "payment.held", "payment.released", "payment.declined", "payment.withdrawn", "payment.expired",
     "refund.settled", "refund.rejected", "refund.contested", "refund.provisional", "refund.returned",
     "request.created", "request.paid", "request.declined", "request.withdrawn", "share.held", "rule.applied",
+    "order.created", "order.processing", "order.authorized", "order.paid", "order.payment_failed",
+    "order.cancelled", "order.expired", "order.refunded",
     "cash.in", "cash.out", "cash.corrected", "account.opened", "device.added", "device.frozen",
     "limit.granted", "limit.released", "review.opened", "review.closed", "clearing.taken", "clearing.paid",
     "delegation.invited", "delegation.accepted", "delegation.declined", "delegation.suspended", "delegation.resumed",

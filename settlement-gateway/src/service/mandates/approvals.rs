@@ -11,6 +11,7 @@ use crate::service::command::{act, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
+use crate::service::payments::order_payment::OrderPayee;
 use crate::service::payments::payees::resolve_payee;
 use crate::service::policy::changes;
 use crate::service::posting::post::paused;
@@ -64,15 +65,21 @@ pub(super) async fn request(
 ) -> Result<Approval, Problem> {
     app.cache.check_update_rate(&me.key)?;
     let currency = parse_currency(&mandate.currency).map_err(Problem::internal)?;
-    let (payee, now) = (resolve_payee(app, me, &body.to, &[currency]).await?, app.clock.now());
+    let (payee, memo) = match OrderPayee::of(body) {
+        Some(order) => (order.merchant, None),
+        None => resolve_payee(app, me, &body.to, &[currency])
+            .await
+            .map(|it| (it.account.0.0, it.memo()))?,
+    };
+    let now = app.clock.now();
     let new = Approval {
         id,
         mandate: mandate.id,
         requester: me.account(None)?.0.0,
         request: json!(body),
-        payee: payee.account.0.0,
+        payee,
         amount_minor: body.amount_minor,
-        memo: parse_memo(body.memo.clone())?.or_else(|| payee.memo()),
+        memo: parse_memo(body.memo.clone())?.or(memo),
         reason,
         created_at: now,
         expires_at: now.saturating_add(LIFETIME_SECONDS),

@@ -11,6 +11,7 @@ use crate::service::error::Problem;
 use crate::service::idempotency::IdempotencyScope;
 use crate::service::input::Body;
 use crate::service::payments::detail::{self, PaymentDetail};
+use crate::service::payments::order_payment::{self, OrderPayee};
 use crate::service::payments::{kyc_limits, pay};
 use crate::service::policy::{enforce, refusal};
 use crate::service::posting::lookup;
@@ -91,7 +92,7 @@ struct NewPayment {
 /// A payment, or the approval that it waits for.
 #[derive(Serialize, ToSchema)]
 #[serde(untagged)]
-enum PaymentOutcome {
+pub(crate) enum PaymentOutcome {
     Paid(Box<PaymentDetail>),
     Pending { approval: Box<ApprovalResponse> },
 }
@@ -99,15 +100,31 @@ enum PaymentOutcome {
 async fn create(call: Call, new: NewPayment) -> Result<PaymentOutcome, Problem> {
     let (key, Call { app, by: me, .. }) = (call.reference_or(None)?, call);
     let NewPayment { from, to, amount_minor, memo, entries, place, may_wait, wait_s, .. } = new;
-    let mut body = Pay { from, to, amount_minor, memo, entries, place, may_wait, wait_s };
-    let mandate = match (new.delegation, me.restrictions.guardianship) {
+    let body = Pay { from, to, amount_minor, memo, entries, place, may_wait, wait_s };
+    if OrderPayee::of(&body).is_some() {
+        return Err(
+            Problem::input("pay an order with POST /v1/orders/{id}/pay").with_code("no-payee")
+        );
+    }
+    submit(&app, &me, key, body, (new.delegation, new.ask_guardian)).await
+}
+
+/// Pays a payee or an order, under the delegation or the caller's guardianship if there is one.
+pub(crate) async fn submit(
+    app: &Service,
+    me: &Customer,
+    key: Id,
+    mut body: Pay,
+    (delegation, ask_guardian): (Option<String>, bool),
+) -> Result<PaymentOutcome, Problem> {
+    let mandate = match (delegation, me.restrictions.guardianship) {
         (None, None) => {
-            let payment = pay::pay(&app, &me, key, &body).await?;
+            let payment = pay_directly(app, me, key, &body).await?;
             return Ok(PaymentOutcome::Paid(detail::of_new(payment).into()));
         }
-        (None, Some(id)) => load(&app, id).await?,
+        (None, Some(id)) => load(app, id).await?,
         (Some(id), _) => {
-            let (mandate, role) = find_own(&app, &me, Kind::Delegation, &id).await?;
+            let (mandate, role) = find_own(app, me, Kind::Delegation, &id).await?;
             require_role(role, Role::Spender)?;
             if body.from.is_some() || !body.entries.is_empty() {
                 let detail =
@@ -118,9 +135,21 @@ async fn create(call: Call, new: NewPayment) -> Result<PaymentOutcome, Problem> 
             mandate
         }
     };
-    let asks = new.ask_guardian || mandate.kind == Kind::Delegation;
+    let asks = ask_guardian || mandate.kind == Kind::Delegation;
     // Boxed, so that ordinary payments do not carry this large future.
-    Box::pin(pay_or_ask(&app, &me, &mandate, (key, &body), asks)).await
+    Box::pin(pay_or_ask(app, me, &mandate, (key, &body), asks)).await
+}
+
+async fn pay_directly(
+    app: &Service,
+    me: &Customer,
+    key: Id,
+    body: &Pay,
+) -> Result<Payment, Problem> {
+    match OrderPayee::of(body) {
+        Some(order) => Box::pin(order_payment::pay(app, me, key, order, body)).await,
+        None => pay::pay(app, me, key, body).await,
+    }
 }
 
 /// Pays under a mandate. If `asks`, a refusal that the supervisor can waive requests an approval.
@@ -225,7 +254,11 @@ async fn pay_under(
         // The key stays the delegate's, so that their rate limits apply.
         payer = Customer { key: payer.key, ..owner };
         payer.restrictions.delegate = Some((mandate.id, Arc::new(spender.clone())));
-        if let Some(before) = pay::find_original(app, &payer, key, body).await? {
+        let original = match OrderPayee::of(body) {
+            Some(order) => order_payment::find_original(app, key, order).await?,
+            None => pay::find_original(app, &payer, key, body).await?,
+        };
+        if let Some(before) = original {
             return pay::check_review_state(before, body);
         }
         check_delegate(app, spender, mandate, (key, body.amount_minor)).await?;
@@ -238,7 +271,7 @@ async fn pay_under(
     }
     payer.restrictions.requests_approval = asks;
     payer.restrictions.approved = approved;
-    Box::pin(pay::pay(app, &payer, key, body)).await
+    Box::pin(pay_directly(app, &payer, key, body)).await
 }
 
 /// Checks the delegation's state, and the restrictions on the delegate's own payments.

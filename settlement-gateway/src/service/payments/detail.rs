@@ -12,9 +12,10 @@ use crate::service::offline::settlement_status::standing_name;
 use crate::service::policy::{offline_review, via};
 use crate::service::posting::{lookup, status};
 use crate::service::{Service, parse};
-use crate::storage::db::{holds, payments};
+use crate::storage::db::{holds, orders, payments};
 use hundi_api::counter::Payment;
 use hundi_journal::account::CustomerId;
+use hundi_journal::hold::EscrowId;
 use hundi_journal::input::{OperationKind, is_part};
 use hundi_journal::state::EntryContent;
 use hundi_ledger::id::{AuthorId, Hash};
@@ -43,12 +44,28 @@ pub(crate) struct Details {
     standing: Option<&'static str>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) via: Option<Via>,
+    /// The ID of the order that it pays or refunds.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) order: Option<String>,
+    /// While an order's payment is authorized: the time at which it returns unless captured.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    capture_before: Option<u64>,
 }
 
 /// Describes an ordinary payment that was just made, without reading storage.
 pub(crate) fn of_new(base: Payment) -> PaymentDetail {
     let status = status::of_review(base.review.as_ref().map(|it| it.state));
-    Extended { base, extra: Details { status, refund_of: None, standing: None, via: None } }
+    Extended {
+        base,
+        extra: Details {
+            status,
+            refund_of: None,
+            standing: None,
+            via: None,
+            order: None,
+            capture_before: None,
+        },
+    }
 }
 
 async fn show<By: Caller>(Call { app, by, at, .. }: Call<By>) -> Result<PaymentDetail, Problem> {
@@ -85,6 +102,15 @@ pub(crate) async fn online(
             extra.refund_of = original.map(|it| PaymentId(it).to_string());
         } else if base.review.is_none() {
             extra.status = status::of_transfer(app, &to).await?;
+        }
+        if let Some(escrow) = [from, to].into_iter().find(|it| EscrowId::of(it).is_some())
+            && let Some(attempt) = app.with_db(move |db| orders::attempt(db, &escrow.0)).await?
+        {
+            let is_authorized =
+                matches!(extra.status, PaymentStatus::Pending) && !attempt.payment.needs_review;
+            extra.order = Some(PaymentId(attempt.order).to_string());
+            extra.capture_before =
+                base.review.as_ref().filter(|_| is_authorized).map(|it| it.until);
         }
     }
     extra.via = via::find(app, vec![Some(reference)]).await?.pop().flatten();
@@ -146,7 +172,21 @@ async fn offline(
         review: None,
     };
     let via = via::find(app, vec![Some(offline_review::reference(&id))]).await?.pop().flatten();
+    let order = app
+        .with_db(move |db| orders::attempt(db, &id.0))
+        .await?
+        .map(|it| PaymentId(it.order).to_string());
     let standing = standing_name(&entry.standing);
     let status = status::of_standing(standing);
-    Ok(Extended { base, extra: Details { status, refund_of, standing: Some(standing), via } })
+    Ok(Extended {
+        base,
+        extra: Details {
+            status,
+            refund_of,
+            standing: Some(standing),
+            via,
+            order,
+            capture_before: None,
+        },
+    })
 }

@@ -14,7 +14,9 @@ use crate::service::policy::enforce;
 use crate::service::posting::instruction::Instruction;
 use crate::service::posting::lookup;
 use crate::service::posting::post::CheckedInstruction;
-use crate::service::posting::transfer::{Transfer, insufficient_funds, key_used, posting_error};
+use crate::service::posting::transfer::{
+    Target, Transfer, insufficient_funds, key_used, posting_error,
+};
 use crate::service::risk::fraud_screening::screen;
 use hundi_api::counter::Payment;
 use hundi_journal::bank::HandleError;
@@ -90,6 +92,9 @@ async fn screen_and_post(
     };
     if let Some(terms) = passed.held.clone() {
         checked.0.divert(terms);
+    }
+    if let Target::Order(order) = &paid.target {
+        order.attach(&mut checked.0, passed.held.as_deref());
     }
     let error = match checked.post(app).await? {
         Ok(at) => return Ok(at.filter(|_| passed.held.is_none())),

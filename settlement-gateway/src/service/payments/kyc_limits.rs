@@ -225,7 +225,12 @@ async fn apply_guardian_limits(
     let payment = payment(holder.id, (reference, amount.minor()), (today, currency));
     let counted = move |db: &dyn Database| {
         guardians::backfill_payments(db, &earlier)?;
-        guardians::reserve_spending(db, &payment, limit.unwrap_or(u64::MAX))
+        let released = guardians::released(db, &earlier)?;
+        guardians::reserve_spending(
+            db,
+            &payment,
+            limit.unwrap_or(u64::MAX).saturating_add(released),
+        )
     };
     if app.with_db(counted).await? {
         return Ok(());

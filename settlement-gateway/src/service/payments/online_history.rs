@@ -8,7 +8,7 @@ use crate::service::Service;
 use crate::service::error::Problem;
 use crate::service::posting::holds::find;
 use crate::service::posting::lookup;
-use crate::service::posting::review_holds::review_state;
+use crate::service::posting::review_holds::{reads_as_held, review_state};
 use crate::storage::db::{Database, change_requests, holds, if_migrated, payments};
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::Bank;
@@ -165,7 +165,9 @@ impl OnlinePayment {
             let terms = &found.terms;
             match terms.purpose {
                 Purpose::Shares { .. } => hold = Some(PaymentId(terms.reference).to_string()),
-                Purpose::Payment { .. } => review = Some(review_state(&found)),
+                Purpose::Payment { .. } => {
+                    review = reads_as_held(&found).then(|| review_state(&found))
+                }
                 Purpose::Sheet(_) | Purpose::Cover { .. } => voucher = terms.number(),
             }
             held_until =

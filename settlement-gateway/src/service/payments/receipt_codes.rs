@@ -40,11 +40,9 @@ struct Posting {
 }
 
 async fn receipt(Call { app, by: me, at: id, .. }: Call) -> Result<ReceiptCode, Problem> {
-    let (payment, PaymentId(reference)) = read_own_payment(&app, &me, &id).await?;
+    let (_, PaymentId(reference)) = read_own_payment(&app, &me, &id).await?;
     let credit = final_credit(&app, reference).await?;
-    if payment.returned_minor > 0
-        || !lookup::refunds(&app, credit.operation.reference).await?.is_empty()
-    {
+    if !lookup::refunds(&app, credit.operation.reference).await?.is_empty() {
         let detail = "this payment was refunded, in full or in part: see your statement";
         return Err(Problem::conflict(detail).with_code("returned"));
     }

@@ -17,6 +17,7 @@ use crate::service::error::Problem;
 use crate::service::posting::holds::{self, find, state};
 use crate::service::posting::instruction::Instruction;
 use crate::service::posting::lookup;
+use crate::service::posting::order_log;
 use crate::service::posting::transfer::{ScreeningOptions, Target, Transfer, posting_error};
 use crate::service::risk::held_payments;
 use crate::service::safety::projection;
@@ -239,9 +240,29 @@ async fn cancel(Call { app, by: me, at: id, .. }: Call) -> Result<HoldResponse, 
             Problem::forbidden("only a payer, the payee or the creator can cancel this")
                 .with_code("no-party")
         })?;
-    let found = cancel_unpaid(&app, hold, by).await?;
+    let found = match order_log::is_order(&hold) {
+        true => withdraw_from_order(&app, &hold, by).await?,
+        false => cancel_unpaid(&app, hold, by).await?,
+    };
     held_payments::on_hold_ended(&app, &found).await?;
     render_bill(&app, &me, found).await
+}
+
+/// Withdraws an order's payment, which only its payer can do, and only while it is under review.
+async fn withdraw_from_order(app: &Service, hold: &Hold, by: CustomerId) -> Result<Hold, Problem> {
+    if by == hold.terms.owner {
+        order_log::end_review(app, hold, false, Actor::Account(by)).await?;
+    }
+    let hold = find(app, hold.terms.pot()).await?.ok_or_else(missing)?;
+    match state(&hold) {
+        MoneyRequestState::Paid => Err(request_state_error(MoneyRequestState::Paid)),
+        MoneyRequestState::Open => {
+            let detail =
+                "this money is reserved for an order: it returns when the shop cancels the order";
+            Err(Problem::conflict(detail).with_code("order-authorized"))
+        }
+        _ => Ok(hold),
+    }
 }
 
 /// Cancels a hold. Fails if its payee has already been paid.

@@ -5,6 +5,7 @@
 //! frozen if its terms are lost or contradict its postings.
 
 use super::instruction::Instruction;
+use super::order_log::is_order;
 use super::transfer;
 use crate::base::payment_id::PaymentId;
 use crate::dto::holds::{
@@ -26,7 +27,7 @@ use std::time::Duration;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
-        read("/v1/holds", "List holds for vouchers, tokens, bills and reviews", list),
+        read("/v1/holds", "List holds for vouchers, tokens, bills, reviews and orders", list),
         act(Admin, "/v1/holds/{account}/void", "Return a frozen hold's funds to its payers", void)
             .requires_approval(),
     ]
@@ -270,6 +271,19 @@ pub(crate) async fn escrowed_amounts(
     });
     let [sheets, others] = read.await?;
     Ok([sheets, others + old])
+}
+
+/// Returns the total in escrow for a merchant's orders, in minor units.
+pub(crate) async fn incoming_for_orders(
+    app: &Service,
+    merchant: CustomerId,
+) -> Result<u64, Problem> {
+    let total = app.bank.ask(move |bank| {
+        let held =
+            bank.holds_of(merchant).filter(|it| is_order(it) && it.terms.payee == Some(merchant));
+        held.map(|it| it.progress.balance.minor()).fold(0, u64::saturating_add)
+    });
+    Ok(total.await?)
 }
 
 async fn void(Call { app, at: account, number, .. }: Call) -> Result<VoidedHold, Problem> {

@@ -30,6 +30,8 @@ pub(crate) struct Instruction {
     pub(crate) recalled: Vec<Vec<u8>>,
     /// Recovery records that are appended in the same commit, unless the journal rejects `input`.
     pub(crate) records: Vec<Input>,
+    /// If the journal has the record with this ID, nothing is posted.
+    pub(crate) unused_record: Option<[u8; 16]>,
     /// The memo's database key and text.
     pub(crate) memo: Option<([u8; 16], String)>,
     pub(crate) slip: Option<String>,
@@ -56,6 +58,7 @@ impl Instruction {
             payee: None,
             recalled: Vec::new(),
             records: Vec::new(),
+            unused_record: None,
             memo: None,
             slip: None,
         }
@@ -78,6 +81,13 @@ impl Instruction {
             Target::Share { pot, payer, .. } => (
                 Input::Hold(HoldInput::Fund { pot, payer }),
                 &[PaymentFeature::Online, PaymentFeature::Shares],
+            ),
+            Target::Order(ref order) => (
+                Input::Hold(HoldInput::Open {
+                    terms: order.terms.clone(),
+                    actor: Actor::Account(from),
+                }),
+                &[PaymentFeature::Online],
             ),
             Target::Hold(ref terms) => (
                 Input::Hold(HoldInput::Open { terms: terms.clone(), actor: Actor::Account(from) }),
@@ -199,6 +209,14 @@ impl Instruction {
                 Input::Hold(HoldInput::Capture { pot, amount: None, actor }),
             )
         }
+    }
+
+    /// Completes an order's payment that passed its checks when its hold was opened.
+    pub(crate) fn automatic_capture(pot: EscrowId) -> Self {
+        Self::unchecked(
+            pot.sum(),
+            Input::Hold(HoldInput::Capture { pot, amount: None, actor: Actor::Bank }),
+        )
     }
 
     /// Redeems a voucher. The payer was checked when the voucher was issued, so pausing their

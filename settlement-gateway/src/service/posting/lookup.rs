@@ -6,7 +6,7 @@ use crate::dto::sweep_rules::SweepTrigger;
 use crate::service::Service;
 use crate::service::error::Problem;
 use crate::service::posting::review_holds::{
-    find_for_transfer, is_review, render_review_status, review_state,
+    find_for_transfer, reads_as_held, render_review_status, review_state,
 };
 use crate::storage::db::holds::{self, convert};
 use crate::storage::db::payments;
@@ -77,7 +77,7 @@ pub(crate) async fn read(
         // place.
         let other = CustomerId(if [from.0, to.0].contains(&hold.by) { hold.to } else { hold.by });
         [from, to] = [from, to].map(|end| if EscrowId::of(&end).is_some() { other } else { end });
-        if reference == hold.reference && is_review(&found) {
+        if reference == hold.reference && reads_as_held(&found) {
             review = Some(render_review_status(app, &hold, review_state(&found)).await?);
         }
     }

@@ -76,7 +76,8 @@ impl CheckedInstruction {
     /// Posts the instruction to the journal. Stores its memo and cash slip in the database first,
     /// so that the posting never appears without them, and deletes them if the journal rejects it.
     pub(crate) async fn post(self, app: &Service) -> Result<PostResult, Problem> {
-        let Instruction { input, reference, recalled, records, memo, slip, .. } = self.0;
+        let Instruction { input, reference, recalled, records, unused_record, memo, slip, .. } =
+            self.0;
         let (memo_key, has_notes) =
             (memo.as_ref().map(|(key, _)| *key), memo.is_some() || slip.is_some());
         if has_notes {
@@ -88,7 +89,8 @@ impl CheckedInstruction {
         }
         let first = (!recalled.is_empty()).then_some(Input::Submit { items: recalled });
         let index = usize::from(first.is_some());
-        let done = app.bank.handle(first.into_iter().chain([input]).chain(records).collect()).await;
+        let inputs = first.into_iter().chain([input]).chain(records).collect();
+        let done = app.bank.handle_unless_recorded(unused_record, inputs).await;
         // A rejected retry must not delete the memo and cash slip number of the original posting.
         if has_notes
             && matches!(&done, Err(AskBankError::Refused(_)))

@@ -5,13 +5,14 @@ use crate::base::payment_id::PaymentId;
 use crate::service::Service;
 use crate::service::error::Problem;
 use crate::storage::db::holds::{Hold as Row, convert};
-use crate::storage::db::risk;
+use crate::storage::db::{Database, orders, risk};
+use crate::storage::journal::StoreError;
 use hundi_api::counter::{PaymentReview, PaymentReviewState};
 use hundi_journal::account::CustomerId;
-use hundi_journal::hold::{Actor, Ending, EscrowId, Hold, Purpose};
+use hundi_journal::hold::{Actor, Ending, EscrowId, Hold, HoldTerms, Purpose};
 
 pub(crate) fn is_review(hold: &Hold) -> bool {
-    hold.terms.purpose == convert::REVIEW
+    [convert::REVIEW, convert::ORDER_REVIEW].contains(&hold.terms.purpose)
 }
 
 /// Returns the hold if either account of a transfer is the escrow account of a single payment, held
@@ -22,6 +23,19 @@ pub(crate) async fn find_for_transfer(
 ) -> Result<Option<Hold>, Problem> {
     let Some(pot) = ends.iter().find_map(EscrowId::of) else { return Ok(None) };
     Ok(find(app, pot).await?.filter(|it| matches!(it.terms.purpose, Purpose::Payment { .. })))
+}
+
+/// Whether a single payment's hold is reported as its `review`. That includes an uncaptured
+/// authorization, which a client that knows no orders would otherwise show as paid.
+pub(crate) fn reads_as_held(hold: &Hold) -> bool {
+    is_review(hold) || !hold.progress.is_captured
+}
+
+/// Whether a reviewer has cleared an order's payment. Its hold may stay open for a later capture.
+pub(crate) fn is_cleared(db: &dyn Database, terms: &HoldTerms) -> Result<bool, StoreError> {
+    Ok(terms.purpose == convert::ORDER_REVIEW
+        && orders::attempt(db, &terms.pot().account().0)?
+            .is_some_and(|it| !it.payment.needs_review))
 }
 
 /// Maps a hold's state to the review state of the held payment.

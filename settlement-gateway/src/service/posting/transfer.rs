@@ -1,5 +1,6 @@
 //! Transfers: a customer's payment before it is posted, and the errors that reject it.
 
+use super::order_log::Funding;
 use crate::bank::handle::AskBankError;
 use crate::base::payment_id::PaymentId;
 use crate::service::error::Problem;
@@ -37,6 +38,8 @@ pub(crate) enum Target {
     },
     /// The escrow account of a hold that this transfer opens.
     Hold(Box<HoldTerms>),
+    /// An order's merchant, by way of a hold.
+    Order(Box<Funding>),
 }
 
 impl Transfer {
@@ -58,6 +61,7 @@ impl Transfer {
     pub(crate) fn to(&self) -> CustomerId {
         match &self.target {
             Target::Account(to) => *to,
+            Target::Order(order) => CustomerId(order.next.account),
             Target::Share { pot, .. } => pot.account(),
             Target::Hold(terms) => terms.pot().account(),
         }
@@ -68,6 +72,7 @@ impl Transfer {
         match &self.target {
             Target::Account(payee) | Target::Share { payee, .. } => Some(*payee),
             Target::Hold(terms) => terms.payee,
+            Target::Order(order) => order.terms.payee,
         }
     }
 }

@@ -9,8 +9,9 @@ use crate::service::accounts::trial_balance::available_balance;
 use crate::service::error::Problem;
 use crate::service::posting::holds::{self, find};
 use crate::service::posting::instruction::Instruction;
-use crate::service::posting::review_holds::{is_review, review_state};
-use crate::service::posting::transfer::{Transfer, insufficient_funds};
+use crate::service::posting::order_log::{self, is_order};
+use crate::service::posting::review_holds::{is_cleared, is_review, review_state};
+use crate::service::posting::transfer::{Target, Transfer, insufficient_funds};
 use crate::service::{Service, parse};
 use crate::storage::db::feed::Notice;
 use crate::storage::db::holds::convert;
@@ -39,29 +40,40 @@ pub(super) async fn open(
 ) -> Result<Box<HoldTerms>, Problem> {
     let Transfer { id, from, currency, amount, .. } = *paid;
     let read = app.bank.ask(move |bank| {
-        let waiting =
-            bank.holds_of(from).filter(|it| is_review(it) && it.terms.owner == from).count();
+        let waiting = bank.holds_of(from).filter(|it| is_review(it) && it.terms.owner == from);
+        let waiting: Vec<HoldTerms> = waiting.map(|it| it.terms.clone()).collect();
         (available_balance(bank, Account::Customer(from), currency), waiting)
     });
     let (balance, waiting) = read.await?;
     if paid.recalled.is_empty() && balance < amount.minor() {
         return Err(insufficient_funds());
     }
-    if waiting >= HELD_PER_ACCOUNT_MAX {
+    if uncleared(app, waiting).await?.len() >= HELD_PER_ACCOUNT_MAX {
         let detail = format!(
             "{HELD_PER_ACCOUNT_MAX} of your payments are already under review. Nothing was paid: contact your bank"
         );
         return Err(Problem::conflict(detail).with_code("many-wait"));
     }
     let now = holds::start_time(app).await?;
+    let purpose =
+        if let Target::Order(_) = paid.target { convert::ORDER_REVIEW } else { convert::REVIEW };
     let terms = HoldTerms {
         payee: paid.payee(),
         deadline: Some(now + wait),
-        ..HoldTerms::new(id.0, convert::REVIEW, from, (amount, currency), now)
+        ..HoldTerms::new(id.0, purpose, from, (amount, currency), now)
     };
     let review = review_of(&terms, rules);
     app.with_db(move |db| risk::save_review(db, &review, None)).await?;
     Ok(terms.into())
+}
+
+/// Drops the holds that have passed review, and only await their merchant's capture.
+async fn uncleared(app: &Service, holds: Vec<HoldTerms>) -> Result<Vec<HoldTerms>, Problem> {
+    app.with_db(move |db| {
+        let keep = |terms| is_cleared(db, &terms).map(|it| (!it).then_some(terms)).transpose();
+        holds.into_iter().filter_map(keep).collect()
+    })
+    .await
 }
 
 fn review_of(terms: &HoldTerms, rules: Vec<RuleMatch>) -> Review {
@@ -97,6 +109,7 @@ pub(super) async fn restore_reviews(app: &Service, only: Option<PaymentId>) -> R
                 .collect::<Vec<_>>()
         })
         .await?;
+    let open = uncleared(app, open).await?;
     app.with_db(move |db| {
         for new in open.iter().map(|terms| review_of(terms, Vec::new())) {
             match risk::review(db, &new.id)? {
@@ -134,8 +147,11 @@ pub(super) async fn sync_review(app: &Service, review: Review) -> Result<Option<
         }
         return Ok(None);
     };
+    let is_cleared =
+        is_order(&found) && uncleared(app, vec![found.terms.clone()]).await?.is_empty();
     let (state, word) = match review_state(&found) {
         _ if review.state != State::Open => return Ok(Some(review)),
+        _ if is_cleared => (State::Cleared, "released"),
         PaymentReviewState::Held => return Ok(Some(review)),
         PaymentReviewState::Released => (State::Cleared, "released"),
         PaymentReviewState::Declined => (State::Confirmed, "declined"),
@@ -146,9 +162,11 @@ pub(super) async fn sync_review(app: &Service, review: Review) -> Result<Option<
         (format!("payment.{word}"), review.id.clone(), vec![review.account.clone()]);
     let notice =
         Notice { kind, id, accounts, made: app.clock.micros(), after: app.monitor.events() };
+    // An order announces the end of its payment itself.
+    let notice = (!is_order(&found)).then_some(notice);
     let closed = Review { state, closed: Some(app.clock.now()), ..review };
     let closed = app
-        .with_db(move |db| risk::save_review(db, &closed, Some(&notice)).map(|()| closed))
+        .with_db(move |db| risk::save_review(db, &closed, notice.as_ref()).map(|()| closed))
         .await?;
     app.monitor.new_events.notify_one();
     Ok(Some(closed))
@@ -183,6 +201,9 @@ pub(super) async fn decide(
     let Some(hold) = hold_of(app, review).await?.filter(|it| it.end.is_none()) else {
         return Ok(());
     };
+    if is_order(&hold) {
+        return order_log::end_review(app, &hold, is_released, actor).await;
+    }
     if !is_released {
         return holds::cancel(app, hold, actor).await.map(drop);
     }

@@ -11,7 +11,7 @@ use crate::service::Service;
 use crate::service::error::Problem;
 use crate::storage::db::projection::{self, Cursor, VERSIONS, Version};
 use crate::storage::db::rows::SqlStatement;
-use crate::storage::db::{Database, holds, payments};
+use crate::storage::db::{Database, holds, orders, payments};
 use crate::storage::journal::StoreError;
 use hundi_journal::event::{Change, Event};
 use hundi_journal::past::Topic;
@@ -66,6 +66,9 @@ pub(crate) async fn catch_up(app: &Service) -> Result<(), Problem> {
         if batch.changes_access {
             app.state.invalidate_caches();
         }
+        if batch.has_notices {
+            app.monitor.new_events.notify_one();
+        }
         if is_committed && (is_end || batch.to.event >= target) {
             break (batch.to, reloads);
         }
@@ -116,6 +119,7 @@ struct Batch {
     statements: Vec<SqlStatement>,
     versions: BTreeMap<Vec<u8>, Version>,
     changes_access: bool,
+    has_notices: bool,
 }
 
 impl Batch {
@@ -137,12 +141,24 @@ impl Batch {
                             return Ok(false);
                         }
                         self.add(db, &fact, (stored.at_micros, stored.id))?;
+                        if let Fact::Order(state) = &fact {
+                            self.statements
+                                .extend(orders::project::version_stmts(db, event, state)?);
+                            self.has_notices = true;
+                        }
                     }
                 }
                 Change::HoldOpened { hold, actor } => {
                     self.statements.extend(holds::project_stmts(db, bank, (hold, *actor))?)
                 }
                 Change::RefundPosted { refund } => {
+                    if refund.funding.is_some() {
+                        if !self.commit(db, &mut from)? {
+                            return Ok(false);
+                        }
+                        self.statements.extend(orders::project::refund_stmts(db, event, refund)?);
+                        self.has_notices = true;
+                    }
                     self.statements.extend(payments::project_stmts(refund))
                 }
                 _ => {}

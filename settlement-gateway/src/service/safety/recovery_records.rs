@@ -23,7 +23,7 @@ use crate::storage::db::mandate_log;
 use crate::storage::db::payments::RefundKey;
 use crate::storage::db::projection::{OUTBOX, VERSIONS, set_version_stmts};
 use crate::storage::db::revocations::Credential;
-use crate::storage::db::{Database, staff};
+use crate::storage::db::{Database, orders, staff};
 use crate::storage::journal::StoreError;
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_journal::account::CustomerId;
@@ -158,6 +158,8 @@ pub(crate) enum Fact {
     DelegateKey(DelegateKey),
     /// A cash correction that leaves the customer in debt, or changes that debt.
     CashCorrected(DeferredCorrection),
+    /// One version of an order.
+    Order(Box<orders::State>),
 }
 
 /// The assignment of an account to a customer login.
@@ -211,6 +213,7 @@ impl Fact {
             | Self::AliasClaimed(_)
             | Self::AliasRevoked { .. }
             | Self::DelegateKey(_)
+            | Self::Order(_)
             | Self::Revoked { .. }
             | Self::SecretRetired { .. }
             | Self::SheetCancelled { .. }
@@ -237,6 +240,7 @@ impl Fact {
             Self::Till(_)
                 | Self::DelegateKey(_)
                 | Self::TillExplained { .. }
+                | Self::Order(_)
                 | Self::AliasClaimed(_)
                 | Self::TillCash { .. }
                 | Self::CashCorrected(_)

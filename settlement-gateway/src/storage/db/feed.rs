@@ -17,6 +17,8 @@ const OUTBOX: Collection<Notice> = Collection::of("notice");
 const EVENTS: Collection<Event> = Collection::of("event");
 /// Per-account copies of events, keyed by sequence number and account, and indexed by account.
 const ACCOUNT_EVENTS: Collection<Event> = Collection::of("own event");
+/// Distinguishes the webhook IDs of events with the same type and ID. Keyed by sequence number.
+pub(crate) const OCCURRENCES: Collection<String> = Collection::of("event occurrence");
 
 // The feed's latest position (head) is updated by compare-and-swap. The other statements apply only
 // if the stored head equals the new value, so a gateway that loses the race writes nothing.
@@ -25,7 +27,7 @@ const ADD: &str = "INSERT INTO drawer (kind, id, about, body) SELECT $1, $2, $3,
      WHERE EXISTS (SELECT id FROM drawer WHERE kind = 'feed' AND body = $5) ON CONFLICT DO NOTHING";
 const DELETE: &str = "DELETE FROM drawer WHERE kind = $1 AND id = $2 \
      AND EXISTS (SELECT id FROM drawer WHERE kind = 'feed' AND body = $3)";
-const DELETE_FROM: &str = "DELETE FROM drawer WHERE kind IN ('event', 'own event') AND id >= $1 \
+const DELETE_FROM: &str = "DELETE FROM drawer WHERE kind IN ('event', 'own event', 'event occurrence') AND id >= $1 \
      AND EXISTS (SELECT id FROM drawer WHERE kind = 'feed' AND body = $2)";
 const HEAD_TEXT: &str = "SELECT body FROM drawer WHERE kind = 'feed'";
 
@@ -44,6 +46,7 @@ pub(crate) struct Head {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Notice {
     pub(crate) kind: String,
+    /// The ID of the object. An event that can recur appends `#` and a value unique to this one.
     pub(crate) id: String,
     pub(crate) accounts: Vec<String>,
     /// Time of the change, in Unix microseconds.
@@ -53,6 +56,11 @@ pub(crate) struct Notice {
 }
 
 impl Notice {
+    /// Splits `id` into the object's ID and the occurrence.
+    pub(crate) fn subject(&self) -> (&str, Option<&str>) {
+        self.id.split_once('#').map_or((&self.id, None), |(id, occurrence)| (id, Some(occurrence)))
+    }
+
     fn key(&self) -> Vec<u8> {
         format!("{} {}", self.kind, self.id).into_bytes()
     }
@@ -121,6 +129,12 @@ pub(crate) fn advance(
     for (notice, event) in &step.numbered {
         all.push(guarded(ADD, EVENTS.adding(&event.sequence.to_be_bytes(), None, event)?));
         all.push(guarded(DELETE, OUTBOX.forgetting(&notice.key())));
+        if let (_, Some(occurrence)) = notice.subject() {
+            all.push(guarded(
+                ADD,
+                OCCURRENCES.adding(&event.sequence.to_be_bytes(), None, &occurrence.to_owned())?,
+            ));
+        }
     }
     for event in &step.legs {
         all.push(guarded(ADD, EVENTS.adding(&event.sequence.to_be_bytes(), None, event)?));

@@ -214,7 +214,15 @@ pub(crate) fn spent_on_day(
             paid.insert(one);
         }
     }
-    Ok(paid.into_iter().fold(0, |sum, (_, amount)| sum.saturating_add(amount)))
+    let total = paid.into_iter().map(|(_, amount)| amount).fold(0, u64::saturating_add);
+    Ok(total.saturating_sub(released(db, earlier)?))
+}
+
+/// Returns the part of these payments that was authorized for orders, but not captured.
+pub(crate) fn released(db: &dyn Database, paid: &[Payment]) -> Result<u64, StoreError> {
+    let released =
+        super::orders::released(db, &Vec::from_iter(paid.iter().map(|it| it.reference)))?;
+    Ok(released.into_values().fold(0, u64::saturating_add))
 }
 
 /// Reserves a payment's amount against the daily limit `most`, before the payment is made. Returns

@@ -58,7 +58,11 @@ fn debits(
     for utc_day in day.start / DAY..=day.end / DAY {
         all.extend(POSTED.about(db, &bucket(mandate, utc_day))?);
     }
-    Ok(all.iter().filter(|it| day.contains(&it.at)).map(|it| (it.reference, it.minor)).collect())
+    all.retain(|it| day.contains(&it.at));
+    let released = super::orders::released(db, &Vec::from_iter(all.iter().map(|it| it.reference)))?;
+    let net =
+        |it: &Debit| it.minor.saturating_sub(released.get(&it.reference).copied().unwrap_or(0));
+    Ok(all.iter().map(|it| (it.reference, net(it))).collect())
 }
 
 fn sum(debits: &BTreeSet<(Id, u64)>) -> u64 {

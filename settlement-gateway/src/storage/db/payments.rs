@@ -86,7 +86,11 @@ pub(crate) fn save_memo(
     reference: &[u8; 16],
     memo: &str,
 ) -> Result<(), StoreError> {
-    db.change(&[(INSERT_MEMO, vec![(*reference).into(), memo.into()])]).map(drop)
+    db.change(&[save_memo_stmt(reference, memo)]).map(drop)
+}
+
+pub(super) fn save_memo_stmt(reference: &[u8; 16], memo: &str) -> SqlStatement {
+    (INSERT_MEMO, vec![(*reference).into(), memo.into()])
 }
 
 /// Replaces a memo in one transaction, so that a crash or a concurrent reader never finds none.

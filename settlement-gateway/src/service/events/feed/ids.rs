@@ -11,10 +11,13 @@ use super::journal_events::JournalSnapshot;
 use crate::dto::events::Event;
 use crate::service::Service;
 use crate::service::error::Problem;
+use crate::storage::db::Database;
+use crate::storage::db::feed::OCCURRENCES;
 use crate::storage::journal::{JournalStore, StoreError};
 use hundi_journal::event::Change;
 use hundi_journal::past::Topic;
 use hundi_ledger::codec::encode;
+use std::sync::Arc;
 
 /// Event types whose webhook id comes from their feed position, because they have no unique key of
 /// their own. That is safe because recovery from a backup never re-creates them at another
@@ -35,8 +38,9 @@ pub(crate) async fn identify(
         return Ok(Vec::new());
     }
     let books = JournalSnapshot::capture(app).await?;
+    let db = Arc::clone(&app.db);
     app.with_journal(move |journal| {
-        let with_id = |event| Ok((id(&event, &books, journal)?, event));
+        let with_id = |event| Ok((id(&event, &books, journal, &*db)?, event));
         let identified = events.into_iter().map(with_id).collect();
         journal.sound().and(identified)
     })
@@ -47,6 +51,7 @@ fn id(
     event: &Event,
     books: &JournalSnapshot,
     journal: &dyn JournalStore,
+    db: &dyn Database,
 ) -> Result<String, StoreError> {
     let (prefix, number) =
         (event.kind.replace('.', "_"), Cursor::from_event(event).journal_number());
@@ -80,6 +85,8 @@ fn id(
             repeats =
                 earlier.filter(|it| it.kind == event.kind && it.id == event.id).count() as u64;
         }
+    } else if let Some(occurrence) = OCCURRENCES.get(db, &event.sequence.to_be_bytes())? {
+        detail = occurrence.into_bytes();
     }
     let key = encode(&(&event.kind, &event.id, detail, repeats));
     let hash = blake3::Hasher::new_derive_key("hundi 2026 webhook id").update(&key).finalize();

@@ -114,7 +114,8 @@ fn sequence_batch(
             && let Some(notice) = waiting.next_if(|it| it.after.min(last) <= head.journal_number())
         {
             head.sequence += 1;
-            let mut event = head.event(&notice.kind, notice.id.clone(), notice.made / 1_000_000);
+            let mut event =
+                head.event(&notice.kind, notice.subject().0.to_owned(), notice.made / 1_000_000);
             event.accounts.clone_from(&notice.accounts);
             step.own.extend(
                 notice.accounts.iter().filter_map(|it| Some((it.parse().ok()?, event.clone()))),

@@ -107,7 +107,7 @@ pub(super) async fn find(
         id: base.id,
         status: extra.status,
         refund_of: extra.refund_of,
-        order: notes.order,
+        order: extra.order.or(notes.order),
         amount_minor: base.amount_minor,
         currency: base.currency,
         reason: notes.reason,

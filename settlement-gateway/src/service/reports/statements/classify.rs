@@ -10,6 +10,7 @@ use crate::storage::db::{holds, payments};
 use crate::storage::journal::AccountRow;
 use hundi_journal::account::{Account, CustomerId};
 use hundi_journal::hold::{EscrowId, History, Purpose};
+use hundi_journal::input::is_part;
 use hundi_journal::movements::{Movement, Period};
 use hundi_journal::past::{EventHistory, Topic};
 use hundi_journal::state::EntryContent;
@@ -79,7 +80,7 @@ pub(crate) async fn read(
             class.party =
                 class.party.or_else(|| owners.get(&device(&movement.other?)?.key).copied());
             if let Key::Operation(reference) = movement.key
-                && hundi_journal::input::is_part(&reference)
+                && is_part(&reference)
             {
                 let share = || holds::refunded_share(&customer(&movement.other?)?, &reference);
                 let original = payments::refunded_transfer(db, &reference)?.or_else(share);
@@ -131,7 +132,8 @@ impl Classifier {
             .escrows
             .entry(escrow)
             .or_insert_with(|| EscrowParties::read(&self.past, &self.network, escrow));
-        if escrow.is_capture(&reference) {
+        // A refund into escrow is the payee's, and reduces their income.
+        if escrow.is_capture(&reference) || is_part(&reference) && !is_credit {
             return Class {
                 party: sole(&parties.payers),
                 is_reimbursement: parties.is_reimbursement,
@@ -170,6 +172,9 @@ impl EscrowParties {
         let mut parties = Self { is_reimbursement, ..Self::default() };
         let events = past.about(network, &Topic::Customer(escrow.account()), u64::MAX, usize::MAX);
         for transaction in events.iter().flat_map(|it| &it.transactions) {
+            if matches!(transaction.key(), Key::Operation(it) if is_part(&it)) {
+                continue;
+            }
             let is_capture =
                 matches!(transaction.key(), Key::Operation(it) if escrow.is_capture(&it));
             for posting in transaction.postings().iter().filter(|it| it.account != escrow.escrow())

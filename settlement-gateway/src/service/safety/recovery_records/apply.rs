@@ -24,6 +24,7 @@ impl Fact {
                 | Self::Login { .. }
                 | Self::Access { .. }
                 | Self::Mandate(_)
+                | Self::Order(_)
                 | Self::Till(_)
                 | Self::TillExplained { .. }
                 | Self::TokenSpent { .. }
@@ -71,6 +72,8 @@ impl Fact {
             Self::Mandate(ref entry) => mandates::apply_stmts(db, entry)?,
             Self::DelegateKey(it) => vec![KEYS.adding(&it.key, Some(it.mandate), &it)?],
             Self::Category { account, mcc } => mandates::category_stmts(&account, mcc)?,
+            // The projection builds these, because they need the journal event.
+            Self::Order(_) => Vec::new(),
             Self::Till(ref till) => till.statements(db)?,
             Self::TillExplained { till, deed: request, at, change_minor } => {
                 let by = CountAdjustment { at, deed: request.to_string(), change_minor };

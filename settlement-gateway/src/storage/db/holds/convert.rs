@@ -11,6 +11,10 @@ use hundi_node::money::parse_currency;
 
 /// The purpose recorded on a hold that keeps a payment in escrow during risk review.
 pub(crate) const REVIEW: Purpose = Purpose::Payment { code: 0 };
+/// The purpose of an order's payment.
+pub(crate) const ORDER: Purpose = Purpose::Payment { code: 1 };
+/// The purpose of an order's payment that a risk rule held.
+pub(crate) const ORDER_REVIEW: Purpose = Purpose::Payment { code: 2 };
 
 /// Converts a journal hold to its database row.
 pub(crate) fn row(Hold { terms, end, .. }: &Hold, bank: BankNumber) -> Row {

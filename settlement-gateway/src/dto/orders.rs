@@ -1,0 +1,243 @@
+//! Orders: a merchant's request for one payment, which any customer can pay.
+
+use super::mandates::ApprovalResponse;
+use borsh::{BorshDeserialize, BorshSerialize};
+use hundi_api::counter::Place;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use utoipa::{IntoParams, ToSchema};
+
+// The enums in this file are stored in the journal: only append variants.
+
+/// The status of an order. `processing` means that a payment is under review or awaits settlement.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+#[derive(BorshSerialize, BorshDeserialize)]
+pub(crate) enum OrderStatus {
+    Open,
+    Processing,
+    Authorized,
+    Paid,
+    PartiallyRefunded,
+    Refunded,
+    Cancelled,
+    Expired,
+}
+
+/// With `manual`, paying only authorizes the amount, and the merchant captures it later.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+#[derive(BorshSerialize, BorshDeserialize)]
+pub(crate) enum CaptureMethod {
+    #[default]
+    Automatic,
+    Manual,
+}
+
+/// A way to pay: the wallet on the same phone, a QR code, an account login, or offline.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+#[derive(BorshSerialize, BorshDeserialize)]
+pub(crate) enum PaymentMethod {
+    Wallet,
+    Qr,
+    Account,
+    Offline,
+}
+
+/// The reason why an attempt to pay failed. It does not reveal the payer's limits or policies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+#[derive(BorshSerialize, BorshDeserialize)]
+#[schema(as = OrderFailure)]
+pub(crate) enum Failure {
+    Funds,
+    Refused,
+    Declined,
+    Withdrawn,
+    ReviewExpired,
+    OfflineRejected,
+}
+
+/// A line of an order.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct OrderItem {
+    /// The name that the payer sees.
+    pub(crate) name: String,
+    /// The number of units. Defaults to 1.
+    #[serde(default = "one")]
+    pub(crate) quantity: u32,
+    /// The price of one unit, in minor units.
+    pub(crate) amount_minor: u64,
+}
+
+fn one() -> u32 {
+    1
+}
+
+/// A request to create an order.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct NewOrder {
+    /// The total, in minor units. With `items` it is optional, and must equal their sum.
+    pub(crate) amount_minor: Option<u64>,
+    /// The currency code. Defaults to the account's.
+    pub(crate) currency: Option<String>,
+    /// The account to pay into. Defaults to the first one in the currency.
+    pub(crate) account: Option<String>,
+    /// Your own order number, shown on both statements. It need not be unique.
+    pub(crate) reference: Option<String>,
+    /// A description that the payer sees.
+    pub(crate) description: Option<String>,
+    /// Up to 100 lines that the payer sees.
+    #[serde(default)]
+    pub(crate) items: Vec<OrderItem>,
+    /// Your own keys and values. The payer never sees them.
+    #[serde(default)]
+    pub(crate) metadata: BTreeMap<String, String>,
+    /// The end of the time to pay, in Unix seconds, at most 30 days ahead.
+    pub(crate) expires_at: Option<u64>,
+    /// The time to pay in seconds, instead of `expires_at`. Defaults to one hour.
+    pub(crate) expires_s: Option<u64>,
+    /// Defaults to `automatic`.
+    pub(crate) capture_method: Option<CaptureMethod>,
+    /// The accepted ways to pay. Defaults to all but `offline`, which needs automatic capture.
+    pub(crate) payment_methods: Option<Vec<PaymentMethod>>,
+    /// The address to which checkout returns after payment.
+    pub(crate) success_url: Option<String>,
+    /// The address to which checkout returns without payment.
+    pub(crate) cancel_url: Option<String>,
+    /// The ID of the till that takes the order.
+    pub(crate) till: Option<String>,
+}
+
+/// An order.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = Order)]
+pub(crate) struct OrderResponse {
+    /// The order's ID. Anybody who knows it can see the checkout page and pay.
+    pub(crate) id: String,
+    pub(crate) status: OrderStatus,
+    /// The merchant's account.
+    pub(crate) account: String,
+    /// The currency code.
+    pub(crate) currency: String,
+    /// The total, in minor units.
+    pub(crate) amount_minor: u64,
+    /// The amount that the merchant received, before refunds.
+    pub(crate) captured_minor: u64,
+    /// The sum of all refunds.
+    pub(crate) refunded_minor: u64,
+    /// The merchant's own order number.
+    pub(crate) reference: Option<String>,
+    /// The description that the payer sees.
+    pub(crate) description: Option<String>,
+    /// The order's lines.
+    pub(crate) items: Vec<OrderItem>,
+    /// The merchant's keys and values. Empty for the payer.
+    pub(crate) metadata: BTreeMap<String, String>,
+    pub(crate) capture_method: CaptureMethod,
+    /// The accepted ways to pay.
+    pub(crate) payment_methods: Vec<PaymentMethod>,
+    /// The way in which it was paid.
+    pub(crate) payment_method: Option<PaymentMethod>,
+    /// The payment's ID on the caller's statement. The merchant has one after capture.
+    pub(crate) payment: Option<String>,
+    /// The last failed attempt, until another succeeds.
+    pub(crate) last_payment_error: Option<PaymentError>,
+    /// The ID of the payment link that created the order.
+    pub(crate) payment_link: Option<String>,
+    /// The ID of the till that took the order.
+    pub(crate) till: Option<String>,
+    /// The page to send the payer to.
+    pub(crate) checkout_url: String,
+    /// The address to which checkout returns after payment.
+    pub(crate) success_url: Option<String>,
+    /// The address to which checkout returns without payment.
+    pub(crate) cancel_url: Option<String>,
+    /// The time of creation, in Unix seconds.
+    pub(crate) created_at: u64,
+    /// The end of the time to pay.
+    pub(crate) expires_at: u64,
+    /// The time of capture.
+    pub(crate) paid_at: Option<u64>,
+    /// While authorized: the time at which the money returns to the payer.
+    pub(crate) capture_before: Option<u64>,
+    /// Only for a delegate or minor who pays: the approval that the payment waits for.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) approval: Option<Box<ApprovalResponse>>,
+}
+
+/// A failed attempt to pay an order.
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct PaymentError {
+    pub(crate) code: Failure,
+    /// An explanation in English.
+    pub(crate) message: &'static str,
+}
+
+/// A page of orders, newest first.
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Orders {
+    pub(crate) orders: Vec<OrderResponse>,
+    /// Pass it as `after` for the next page. Null on the last page.
+    pub(crate) next: Option<String>,
+}
+
+/// Filters and pagination for orders.
+#[derive(Clone, Debug, Default, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct OrderFilter {
+    /// Only orders with this status.
+    #[param(inline)]
+    pub(crate) status: Option<OrderStatus>,
+    /// Only orders with exactly this reference.
+    pub(crate) reference: Option<String>,
+    /// Only orders of this till.
+    pub(crate) till: Option<String>,
+    /// Only orders of this payment link.
+    pub(crate) payment_link: Option<String>,
+    /// Only orders of this account.
+    pub(crate) account: Option<String>,
+    /// Only orders created at or after this time, in Unix seconds.
+    #[serde(alias = "created_from")]
+    pub(crate) from: Option<u64>,
+    /// Only orders created at or before this time.
+    #[serde(alias = "created_to")]
+    pub(crate) to: Option<u64>,
+    /// The `next` value of the previous page.
+    pub(crate) after: Option<String>,
+    /// The page size, from 1 to 100. Defaults to 20.
+    pub(crate) limit: Option<usize>,
+}
+
+/// A request to capture an authorized order.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct CaptureOrder {
+    /// The amount to take, in minor units. Defaults to all. The rest returns to the payer.
+    pub(crate) amount_minor: Option<u64>,
+}
+
+/// A request to pay an order.
+#[derive(Debug, Default, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct PayOrder {
+    /// The paying account. Defaults to the first one in the order's currency.
+    pub(crate) from: Option<String>,
+    /// The way in which the payer reached the order. Defaults to `account`.
+    pub(crate) payment_method: Option<PaymentMethod>,
+    /// Hex-encoded records by which the payer's phone returns offline funds to the account first.
+    #[serde(default)]
+    pub(crate) entries: Vec<String>,
+    /// The payer's location, for the distance rule.
+    pub(crate) place: Option<Place>,
+    /// Whether the payment may be held for risk review. Defaults to true.
+    pub(crate) may_wait: Option<bool>,
+    /// Pay from the owner's account under this delegation.
+    pub(crate) delegation: Option<String>,
+    /// For a minor: request the guardian's override if the policy refuses the payment.
+    #[serde(default)]
+    pub(crate) ask_guardian: bool,
+}

@@ -1,0 +1,187 @@
+//! Orders: the merchant's endpoints (docs/reference/orders.md). Their state machine is
+//! [`order_log`].
+
+pub(crate) mod create;
+pub(crate) mod expiry;
+pub(crate) mod list;
+pub(crate) mod pay;
+mod refunds;
+
+use crate::base::payment_id::PaymentId;
+use crate::dto::orders::{CaptureOrder, Failure, OrderResponse, OrderStatus, PaymentError};
+use crate::service::Service;
+use crate::service::command::{self, act, change, read};
+use crate::service::current_customer::AccessLevel::Authenticated;
+use crate::service::current_customer::{Call, Command, Customer};
+use crate::service::error::Problem;
+use crate::service::input::{Body, OptionalBody};
+use crate::service::posting::holds;
+use crate::service::posting::order_log::{self, RETRIES_MAX, contended, missing, status_error};
+use crate::storage::db::orders::{Id, Order, Source};
+use hundi_journal::account::CustomerId;
+use hundi_journal::hold::Actor;
+use hundi_ledger::id::Hash;
+use hundi_ledger::money::Amount;
+use hundi_node::api::described::describe_operation;
+
+pub(crate) fn commands() -> Vec<Command> {
+    let mut all = vec![
+        create::command(),
+        list::command(),
+        read("/v1/orders/{id}", "Get an order", show),
+        change(Authenticated, "/v1/orders/{id}/capture", "Capture an order", capture)
+            .optional_body(describe_operation::<OptionalBody<CaptureOrder>, Body<OrderResponse>>),
+        act(Authenticated, "/v1/orders/{id}/cancel", "Cancel an order", cancel_own),
+        pay::command(),
+    ];
+    all.extend(refunds::commands());
+    all
+}
+
+pub(crate) fn admin_commands() -> Vec<command::Command> {
+    vec![read("/v1/orders/{id}", "Get an order", show_to_staff)]
+}
+
+/// Loads any merchant's order.
+pub(crate) async fn find(app: &Service, id: &str) -> Result<Order, Problem> {
+    let PaymentId(id) = id.parse().map_err(|_| missing())?;
+    reload(app, id).await
+}
+
+pub(crate) async fn find_own(app: &Service, me: &Customer, id: &str) -> Result<Order, Problem> {
+    let order = find(app, id).await?;
+    me.all_accounts()
+        .contains(&CustomerId(order.state.account))
+        .then_some(order)
+        .ok_or_else(missing)
+}
+
+async fn reload(app: &Service, id: Id) -> Result<Order, Problem> {
+    order_log::load(app, id).await?.ok_or_else(missing)
+}
+
+async fn show(Call { app, by: me, at: id, .. }: Call) -> Result<OrderResponse, Problem> {
+    Ok(render(&app, &find_own(&app, &me, &id).await?))
+}
+
+async fn show_to_staff(call: command::Call) -> Result<OrderResponse, Problem> {
+    Ok(render(&call.app, &find(&call.app, &call.at).await?))
+}
+
+/// Captures once. Repeating the request with the same amount returns the order.
+async fn capture(
+    Call { app, by: me, at: id, .. }: Call,
+    body: CaptureOrder,
+) -> Result<OrderResponse, Problem> {
+    for _ in 0..RETRIES_MAX {
+        let order = find_own(&app, &me, &id).await?;
+        let (state, total) = (&order.state, order.state.amount_minor);
+        let minor = body.amount_minor.unwrap_or(total);
+        if !(1..=total).contains(&minor) {
+            let detail = format!(
+                "`amount_minor` must be from 1 to {total}. To take nothing, cancel the order"
+            );
+            return Err(Problem::input(detail).with_code("amount"));
+        }
+        let pot = match (state.status, state.escrow()) {
+            (OrderStatus::Authorized, Some(pot)) => pot,
+            (OrderStatus::Paid, _) if state.captured_minor == minor => {
+                return Ok(render(&app, &order));
+            }
+            (status, _) => {
+                return Err(status_error(
+                    status,
+                    "capture an order once, while it is `authorized`",
+                ));
+            }
+        };
+        let hold = holds::find(&app, pot).await?.ok_or_else(missing)?;
+        let actor = Actor::Account(CustomerId(state.account));
+        if let Err(problem) =
+            order_log::capture(&app, state, &hold, Amount::new(minor)?, actor).await
+        {
+            let detail =
+                "the payer's account cannot pay just now: capture later, or cancel the order";
+            return Err(if problem.has_code("paused") {
+                problem.redacted(detail)
+            } else {
+                problem
+            });
+        }
+    }
+    Err(contended())
+}
+
+async fn cancel_own(Call { app, by: me, at: id, .. }: Call) -> Result<OrderResponse, Problem> {
+    Ok(render(&app, &cancel(&app, find_own(&app, &me, &id).await?).await?))
+}
+
+/// Cancels an order that has not been captured, and returns any held money. Idempotent.
+pub(crate) async fn cancel(app: &Service, mut order: Order) -> Result<Order, Problem> {
+    for _ in 0..RETRIES_MAX {
+        let state = &order.state;
+        let advice = match state.status {
+            OrderStatus::Cancelled => return Ok(order),
+            OrderStatus::Paid => "refund it instead",
+            OrderStatus::Expired => "there is nothing to cancel",
+            OrderStatus::Processing if state.escrow().is_none() => "refund it once it is paid",
+            _ => {
+                order_log::void(app, state, Actor::Account(CustomerId(state.account))).await?;
+                order = reload(app, state.id).await?;
+                continue;
+            }
+        };
+        return Err(status_error(state.status, advice));
+    }
+    Err(contended())
+}
+
+/// Builds the merchant's view of an order.
+pub(crate) fn render(app: &Service, order: &Order) -> OrderResponse {
+    let (state, details, hex) =
+        (&order.state, order.details.clone(), |id| PaymentId(id).to_string());
+    let payment = match state.live_payment().map(|it| it.source) {
+        Some(Source::Offline { entry }) => Some(Hash(entry).to_string()),
+        _ => state.escrow().filter(|_| state.status == OrderStatus::Paid).map(|it| hex(it.sum())),
+    };
+    let origin = app.public_url.as_deref().unwrap_or_default().trim_end_matches('/');
+    OrderResponse {
+        id: hex(state.id),
+        status: order.status(),
+        account: CustomerId(state.account).to_string(),
+        currency: state.currency.clone(),
+        amount_minor: state.amount_minor,
+        captured_minor: state.captured_minor,
+        refunded_minor: order.refunded_minor(),
+        reference: details.reference,
+        description: details.description,
+        items: details.items,
+        metadata: details.metadata,
+        capture_method: state.capture_method,
+        payment_methods: state.payment_methods.clone(),
+        payment_method: state.live_payment().map(|it| it.method),
+        payment,
+        last_payment_error: state.failure.map(|code| PaymentError { code, message: explain(code) }),
+        payment_link: state.payment_link.map(hex),
+        till: state.till.map(hex),
+        checkout_url: format!("{origin}/checkout/{}", hex(state.id)),
+        success_url: details.success_url,
+        cancel_url: details.cancel_url,
+        created_at: state.created_micros / 1_000_000,
+        expires_at: state.expires_at,
+        paid_at: state.paid_at,
+        capture_before: state.due_at().filter(|_| state.status == OrderStatus::Authorized),
+        approval: None,
+    }
+}
+
+fn explain(failure: Failure) -> &'static str {
+    match failure {
+        Failure::Funds => "The payer did not have enough money.",
+        Failure::Refused => "The bank refused the payment.",
+        Failure::Declined => "The bank declined the payment after a review.",
+        Failure::Withdrawn => "The payer withdrew the payment during its review.",
+        Failure::ReviewExpired => "The bank did not finish its review in time.",
+        Failure::OfflineRejected => "The bank rejected the offline payment.",
+    }
+}

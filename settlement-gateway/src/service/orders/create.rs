@@ -1,0 +1,227 @@
+//! Validates and creates orders.
+
+use super::{reload, render};
+use crate::base::payment_id::PaymentId;
+use crate::dto::orders::{
+    CaptureMethod, NewOrder, OrderItem, OrderResponse, OrderStatus, PaymentMethod,
+};
+use crate::service::command::change;
+use crate::service::current_customer::AccessLevel::Authenticated;
+use crate::service::current_customer::{Call, Command};
+use crate::service::error::Problem;
+use crate::service::idempotency::IdempotencyScope;
+use crate::service::posting::transfer::key_used;
+use crate::service::posting::{holds, order_log};
+use crate::service::safety::{projection, recovery_records};
+use crate::service::signing::with_keys;
+use crate::service::{Service, parse, validate};
+use crate::storage::db::orders::{DETAILS, Details, Id, KEYS, Order, State, derive_id, index};
+use hundi_journal::account::CustomerId;
+use hundi_ledger::money::{Amount, Currency};
+use hundi_risk::DAY;
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+
+pub(super) fn command() -> Command {
+    change(Authenticated, "/v1/orders", "Create an order", create_own)
+        .idempotent(IdempotencyScope::Creation)
+}
+
+const LIFETIME_SECONDS: u64 = 3_600;
+const LIFETIME_DAYS_MAX: u64 = 30;
+const ITEMS_MAX: usize = 100;
+/// Short enough to fit whole into a statement's memo.
+const REFERENCE_BYTES_MAX: usize = 128;
+const DESCRIPTION_BYTES_MAX: usize = 1_000;
+const ITEM_NAME_BYTES_MAX: usize = 250;
+
+async fn create_own(call: Call, body: NewOrder) -> Result<OrderResponse, Problem> {
+    let (key, Call { app, by: me, .. }) = (call.reference_or(None)?, call);
+    let in_currency = body.currency.as_ref().and_then(|it| me.account_in(&it.to_ascii_uppercase()));
+    let named = body.account.clone().or(in_currency.map(|it| it.to_string()));
+    let order = match me.account(named.as_deref()) {
+        Ok((account, row)) => create(&app, (*account, row.currency), key, body, None).await?,
+        // The account may have been closed since the first request.
+        Err(problem) => replay(&app, find_by_key(&app, key).await?.ok_or(problem)?, &body).await?,
+    };
+    Ok(render(&app, &order))
+}
+
+/// Creates an order, at most once per idempotency `key`.
+pub(crate) async fn create(
+    app: &Service,
+    (account, currency): (CustomerId, Currency),
+    key: Id,
+    body: NewOrder,
+    payment_link: Option<Id>,
+) -> Result<Order, Problem> {
+    if let Some(order) = find_by_key(app, key).await? {
+        return replay(app, order, &body).await;
+    }
+    let (amount_minor, details) = check(&body)?;
+    if body.currency.as_ref().is_some_and(|it| !it.eq_ignore_ascii_case(&currency.code())) {
+        let detail =
+            format!("this account is in {currency}: omit `currency`, or name another `account`");
+        return Err(Problem::conflict(detail).with_code("other-currency"));
+    }
+    recovery_records::require_format(app, 4).await?;
+    // The till must belong to the account.
+    let till =
+        body.till.as_deref().map(|it| parse::<PaymentId>(it, "till")).transpose()?.map(|it| it.0);
+    let (id, now) = (order_id(app, key).await?, app.clock.micros());
+    let state = State {
+        id,
+        version: 0,
+        key,
+        account: account.0,
+        currency: currency.code(),
+        amount_minor,
+        capture_method: body.capture_method.unwrap_or_default(),
+        payment_methods: payment_methods(&body)?,
+        till,
+        payment_link,
+        created_micros: now,
+        changed_micros: now,
+        expires_at: expiry(app, &body, now / 1_000_000).await?,
+        status: OrderStatus::Open,
+        payment: None,
+        failure: None,
+        refused: None,
+        captured_minor: 0,
+        paid_at: None,
+        refunded_offline_minor: 0,
+    };
+    // The text is stored first, so that the order never appears without it.
+    let fingerprint = details.fingerprint;
+    if app.with_db(move |db| DETAILS.add(db, &id, Some(account.0), details)).await?.fingerprint
+        != fingerprint
+    {
+        return Err(key_used("a different order"));
+    }
+    order_log::append(app, state).await?;
+    reload(app, id).await
+}
+
+pub(crate) async fn find_by_key(app: &Service, key: Id) -> Result<Option<Order>, Problem> {
+    projection::catch_up(app).await?;
+    match app.with_db(move |db| KEYS.get(db, &key)).await? {
+        Some(id) => order_log::load(app, id).await,
+        None => Ok(None),
+    }
+}
+
+/// Responds to a repeated request. If the database has lost the order's text, stores it again.
+async fn replay(app: &Service, order: Order, body: &NewOrder) -> Result<Order, Problem> {
+    let ((amount_minor, details), State { id, account, .. }) = (check(body)?, order.state.clone());
+    if amount_minor != order.state.amount_minor
+        || body.capture_method.unwrap_or_default() != order.state.capture_method
+        || order.details.fingerprint.is_some_and(|it| Some(it) != details.fingerprint)
+    {
+        return Err(key_used(&format!("order {}, with other details", PaymentId(id))));
+    }
+    if order.details.fingerprint.is_some() {
+        return Ok(order);
+    }
+    let order = Order { details, ..order };
+    let mut statements = index::update_stmts(None, &order)?;
+    statements.push(DETAILS.adding(&id, Some(account), &order.details)?);
+    app.with_db(move |db| db.change(&statements)).await?;
+    Ok(order)
+}
+
+/// Derives an order's ID with a secret of the bank's. It cannot be guessed from a predictable
+/// idempotency key, and is the same after a restore that lost the order.
+async fn order_id(app: &Service, key: Id) -> Result<Id, Problem> {
+    with_keys(app, move |keys| {
+        let sealing =
+            keys.sealing.first().ok_or_else(|| Problem::internal("the bank has no sealing key"))?;
+        let secret = sealing.agree(&sealing.public()).map_err(Problem::internal)?;
+        Ok(derive_id(&[b"id", &secret.derive("hundi 2026 order id", &key)[..]]))
+    })
+    .await
+}
+
+/// Validates the parts of a request that do not depend on the account or the time. Returns the
+/// total and the text.
+pub(crate) fn check(body: &NewOrder) -> Result<(u64, Details), Problem> {
+    validate::metadata(&body.metadata)?;
+    payment_methods(body)?;
+    let line = |text: &Option<String>, field, bytes_max| {
+        let text = text.as_deref().filter(|it| !it.trim().is_empty());
+        text.map(|it| validate::line(it, field, bytes_max).map_err(|it| it.with_code(field)))
+            .transpose()
+    };
+    let url = |text: &Option<String>, field| {
+        text.as_deref().map(|it| validate::return_url(it, field)).transpose()
+    };
+    // Absent fields are left out, so that adding a field to the API does not change fingerprints.
+    let mut request = json!(body);
+    if let Value::Object(fields) = &mut request {
+        fields.retain(|_, it| !it.is_null());
+    }
+    let details = Details {
+        fingerprint: Some(derive_id(&[b"request", request.to_string().as_bytes()])),
+        reference: line(&body.reference, "reference", REFERENCE_BYTES_MAX)?,
+        description: line(&body.description, "description", DESCRIPTION_BYTES_MAX)?,
+        items: items(&body.items).map_err(|it| it.with_code("items"))?,
+        metadata: body.metadata.clone(),
+        success_url: url(&body.success_url, "success_url")?,
+        cancel_url: url(&body.cancel_url, "cancel_url")?,
+    };
+    Ok((total(body).map_err(|it| it.with_code("amount"))?, details))
+}
+
+fn items(items: &[OrderItem]) -> Result<Vec<OrderItem>, Problem> {
+    if items.len() > ITEMS_MAX || items.iter().any(|it| it.quantity == 0) {
+        return Err(Problem::input(format!(
+            "an order takes up to {ITEMS_MAX} items, each with a `quantity` of at least 1"
+        )));
+    }
+    let checked = |it: &OrderItem| {
+        Ok(OrderItem { name: validate::line(&it.name, "item name", ITEM_NAME_BYTES_MAX)?, ..*it })
+    };
+    items.iter().map(checked).collect()
+}
+
+fn total(body: &NewOrder) -> Result<u64, Problem> {
+    let lines = body.items.iter().map(|it| it.amount_minor.saturating_mul(it.quantity.into()));
+    match (body.amount_minor, lines.reduce(u64::saturating_add)) {
+        (Some(given), Some(sum)) if given != sum => Err(Problem::input(format!(
+            "the items add up to {sum}, but `amount_minor` is {given}: correct it, or omit it"
+        ))),
+        (Some(total @ 1..), _) | (_, Some(total @ 1..)) => Ok(Amount::new(total)?.minor()),
+        _ => Err(Problem::input("give `amount_minor` or `items`, with a total greater than zero")),
+    }
+}
+
+fn payment_methods(body: &NewOrder) -> Result<Vec<PaymentMethod>, Problem> {
+    let Some(methods) = &body.payment_methods else {
+        return Ok(vec![PaymentMethod::Wallet, PaymentMethod::Qr, PaymentMethod::Account]);
+    };
+    let detail = if methods.is_empty() {
+        "`payment_methods` is empty: name at least one, or omit it"
+    } else if methods.contains(&PaymentMethod::Offline)
+        && body.capture_method == Some(CaptureMethod::Manual)
+    {
+        "an offline payment cannot be captured later: omit `offline`, or use automatic capture"
+    } else {
+        return Ok(BTreeSet::from_iter(methods).into_iter().copied().collect());
+    };
+    Err(Problem::input(detail).with_code("payment-method"))
+}
+
+async fn expiry(app: &Service, body: &NewOrder, created_at: u64) -> Result<u64, Problem> {
+    let now = holds::bank_time(app).await?.max(created_at);
+    let seconds = match (body.expires_at, body.expires_s) {
+        (Some(_), Some(_)) => None,
+        (Some(at), None) => at.checked_sub(now),
+        (None, seconds) => seconds.or(Some(LIFETIME_SECONDS)),
+    };
+    let seconds = seconds.filter(|it| (1..=LIFETIME_DAYS_MAX * DAY).contains(it));
+    seconds.map(|it| now.saturating_add(it)).ok_or_else(|| {
+        let detail = format!(
+            "an order must expire within the next {LIFETIME_DAYS_MAX} days: give either `expires_s`, or `expires_at` in Unix seconds (now {now})"
+        );
+        Problem::input(detail).with_code("expiry")
+    })
+}

@@ -1,0 +1,40 @@
+//! Expires orders and authorizations that nobody reads, so that their events are sent.
+
+use crate::service::Service;
+use crate::service::error::Problem;
+use crate::service::posting::order_log;
+use crate::storage::db::orders::index::{self, Position};
+use futures::future::join_all;
+use std::sync::Arc;
+use std::time::Duration;
+
+const CHECK_EVERY: Duration = Duration::from_secs(1);
+/// The number of orders that expire concurrently, and so share journal commits.
+const BATCH_ORDERS_MAX: usize = 32;
+
+pub(crate) async fn run(app: Arc<Service>) {
+    loop {
+        match expire_batch(&app).await {
+            Ok(BATCH_ORDERS_MAX) => continue,
+            Ok(_) => {}
+            Err(problem) => tracing::debug!(?problem, "failed to expire orders; will retry"),
+        }
+        tokio::time::sleep(CHECK_EVERY).await;
+    }
+}
+
+/// Expires the most overdue orders, and returns their number.
+pub(super) async fn expire_batch(app: &Service) -> Result<usize, Problem> {
+    let Some(now) = order_log::writable_time(app).await? else { return Ok(0) };
+    let due = app.with_db(move |db| index::due(db, now, BATCH_ORDERS_MAX)).await?;
+    let done = join_all(due.into_iter().map(|it| expire(app, it))).await;
+    done.into_iter().map(|it| it.map(usize::from)).sum()
+}
+
+async fn expire(app: &Service, position @ (due, id): Position) -> Result<bool, Problem> {
+    if order_log::load(app, id).await?.is_some_and(|it| it.state.due_at() == Some(due)) {
+        return Ok(false);
+    }
+    // The projection has removed the entry, unless a restore lost the order.
+    app.with_db(move |db| index::remove_due(db, position)).await.map(|()| true)
+}

@@ -1,0 +1,98 @@
+//! Lists a merchant's orders from the narrowest index that the filters allow.
+
+use super::{expiry, render};
+use crate::base::payment_id::PaymentId;
+use crate::dto::orders::{OrderFilter, Orders};
+use crate::service::command::find;
+use crate::service::current_customer::{Call, Command};
+use crate::service::error::Problem;
+use crate::service::posting::order_log;
+use crate::service::safety::projection;
+use crate::service::{Service, parse};
+use crate::storage::db::orders::{self, Id, Order, index};
+use hundi_journal::account::CustomerId;
+
+pub(super) fn command() -> Command {
+    find("/v1/orders", "List orders", list)
+}
+
+const PAGE_ORDERS: usize = 20;
+const PAGE_ORDERS_MAX: usize = 100;
+/// The number of orders examined for one page, if no index covers all filters.
+const SCANNED_MAX: usize = 500;
+
+async fn list(Call { app, by: me, .. }: Call, filter: OrderFilter) -> Result<Orders, Problem> {
+    let (orders, next) = page(&app, me.all_accounts(), filter).await?;
+    Ok(Orders { orders: orders.iter().map(|it| render(&app, it)).collect(), next })
+}
+
+/// Returns a page of the orders of `accounts`, newest first, and the cursor of the next page.
+pub(crate) async fn page(
+    app: &Service,
+    mut accounts: Vec<CustomerId>,
+    filter: OrderFilter,
+) -> Result<(Vec<Order>, Option<String>), Problem> {
+    let limit = filter.limit.unwrap_or(PAGE_ORDERS);
+    if !(1..=PAGE_ORDERS_MAX).contains(&limit) {
+        let detail = format!(
+            "`limit` must be from 1 to {PAGE_ORDERS_MAX}: use `after` to fetch further pages"
+        );
+        return Err(Problem::input(detail).with_code("limit"));
+    }
+    if let Some(account) = &filter.account {
+        let account = parse(account, "account")?;
+        accounts.retain(|it| *it == account);
+        if accounts.is_empty() {
+            return Err(Problem::not_found("you have no such account").with_code("no-account"));
+        }
+    }
+    let id = |text: &Option<String>, what| -> Result<Option<Id>, Problem> {
+        text.as_deref().map(|it| Ok(parse::<PaymentId>(it, what)?.0)).transpose()
+    };
+    let (till, link, status) =
+        (id(&filter.till, "till")?, id(&filter.payment_link, "payment link")?, filter.status);
+    projection::catch_up(app).await?;
+    expiry::expire_batch(app).await?;
+    let micros = |seconds: u64| seconds.saturating_mul(1_000_000);
+    let mut after = (!micros(filter.to.unwrap_or(u64::MAX)).saturating_add(999_999), Id::default());
+    if let Some(cursor) = &filter.after {
+        after = after.max(resolve_cursor(app, cursor).await?);
+    }
+    let bounds = (after, !micros(filter.from.unwrap_or(0)));
+    let read = app.with_db(move |db| {
+        let mut positions = Vec::new();
+        for CustomerId(account) in &accounts {
+            let list = match &filter.reference {
+                Some(reference) => index::by_reference(account, reference.trim()),
+                None => index::by_status(account, link.or(till), status),
+            };
+            positions.extend(index::range(db, list, bounds, SCANNED_MAX + 1)?);
+        }
+        positions.sort_unstable();
+        let (mut found, mut last) = (Vec::new(), None);
+        for (scanned, (_, id)) in positions.into_iter().enumerate() {
+            if found.len() == limit || scanned == SCANNED_MAX {
+                return Ok((found, last));
+            }
+            found.extend(orders::find(db, &id)?.filter(|it| {
+                status.is_none_or(|status| it.status() == status)
+                    && (till.is_none() || it.state.till == till)
+                    && (link.is_none() || it.state.payment_link == link)
+            }));
+            last = Some(id);
+        }
+        Ok((found, None))
+    });
+    let (found, next) = read.await?;
+    Ok((order_log::retain_journalled(app, found).await?, next.map(|it| PaymentId(it).to_string())))
+}
+
+async fn resolve_cursor(app: &Service, cursor: &str) -> Result<index::Position, Problem> {
+    let unknown = || {
+        Problem::input("unknown cursor: pass the previous page's `next` as `after`")
+            .with_code("cursor")
+    };
+    let PaymentId(id) = cursor.parse().map_err(|_| unknown())?;
+    let order = app.with_db(move |db| orders::find(db, &id)).await?.ok_or_else(unknown)?;
+    Ok(index::position(&order.state))
+}

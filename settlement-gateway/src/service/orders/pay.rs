@@ -1,0 +1,73 @@
+//! The payer's endpoint of an order.
+
+use super::{find, reload, render};
+use crate::dto::orders::{OrderResponse, PayOrder, PaymentMethod};
+use crate::service::command::change;
+use crate::service::current_customer::AccessLevel::Authenticated;
+use crate::service::current_customer::{Call, Command};
+use crate::service::error::Problem;
+use crate::service::idempotency::IdempotencyScope;
+use crate::service::input::{Body, OptionalBody};
+use crate::service::mandates::pay::{PaymentOutcome, submit};
+use crate::service::payments::order_payment::OrderPayee;
+use crate::service::posting::order_log::status_error;
+use hundi_api::counter::Pay;
+use hundi_node::api::described::{DescribeResponse, Schemas, describe_operation};
+use serde_json::Value;
+use std::collections::BTreeMap;
+use utoipa::openapi::ResponseBuilder;
+use utoipa::openapi::content::ContentBuilder;
+use utoipa::openapi::path::OperationBuilder;
+
+pub(super) fn command() -> Command {
+    change(Authenticated, "/v1/orders/{id}/pay", "Pay an order", pay)
+        .optional_body(describe)
+        .idempotent(IdempotencyScope::Payment)
+        .payment_attempt()
+        .pending_if(|json| {
+            serde_json::from_slice(json)
+                .is_ok_and(|it: Value| it["status"] == "processing" || it["approval"].is_object())
+        })
+}
+
+fn describe(operation: OperationBuilder, schemas: &mut Schemas) -> OperationBuilder {
+    let (kind, schema) = Body::<OrderResponse>::content(schemas);
+    let pending = ResponseBuilder::new()
+        .description("Not paid yet: held for review, or awaiting approval.")
+        .content(kind, ContentBuilder::new().schema(Some(schema)).build());
+    describe_operation::<OptionalBody<PayOrder>, Body<OrderResponse>>(operation, schemas)
+        .response("202", pending)
+}
+
+pub(crate) async fn pay(call: Call, body: PayOrder) -> Result<OrderResponse, Problem> {
+    let (key, Call { app, by: me, at: id, .. }) = (call.reference_or(None)?, call);
+    let order = find(&app, &id).await?;
+    let method = body.payment_method.unwrap_or(PaymentMethod::Account);
+    let request = Pay {
+        from: body.from,
+        to: OrderPayee { order: order.state.id, merchant: order.state.account, method }.encode(),
+        amount_minor: order.state.amount_minor,
+        memo: Some(order.memo()),
+        entries: body.entries,
+        place: body.place,
+        may_wait: body.may_wait.unwrap_or(true),
+        wait_s: None,
+    };
+    let outcome = submit(&app, &me, key, request, (body.delegation, body.ask_guardian)).await?;
+    let order = reload(&app, order.state.id).await?;
+    let (payment, approval) = match outcome {
+        PaymentOutcome::Paid(_) if order.state.live_payment().is_none() => {
+            return Err(status_error(order.status(), "your money was returned"));
+        }
+        PaymentOutcome::Paid(paid) => (Some(paid.base.id), None),
+        PaymentOutcome::Pending { approval } => (None, Some(approval)),
+    };
+    Ok(OrderResponse {
+        payment,
+        approval,
+        metadata: BTreeMap::new(),
+        till: None,
+        last_payment_error: None,
+        ..render(&app, &order)
+    })
+}

@@ -1,0 +1,52 @@
+//! Refunds of an order, which are those of its captured payment.
+
+use super::find_own;
+use crate::base::payment_id::PaymentId;
+use crate::dto::orders::OrderStatus;
+use crate::dto::refunds::{NewRefund, Refund, Refunds};
+use crate::service::command::{change, read};
+use crate::service::current_customer::AccessLevel::Authenticated;
+use crate::service::current_customer::{Call, Command};
+use crate::service::error::Problem;
+use crate::service::idempotency::IdempotencyScope;
+use crate::service::input::{Body, OptionalBody};
+use crate::service::payments::refunds;
+use crate::service::posting::order_log::status_error;
+use hundi_node::api::described::describe_operation;
+
+pub(super) fn commands() -> Vec<Command> {
+    vec![
+        change(Authenticated, "/v1/orders/{id}/refunds", "Refund an order", create)
+            .optional_body(describe_operation::<OptionalBody<NewRefund>, Body<Refund>>)
+            .idempotent(IdempotencyScope::Refund)
+            .payment_attempt(),
+        read("/v1/orders/{id}/refunds", "List an order's refunds", list),
+    ]
+}
+
+async fn create(call: Call, body: NewRefund) -> Result<Refund, Problem> {
+    let (key, Call { app, by: me, at: id, .. }) = (call.reference_or(None)?, call);
+    let state = find_own(&app, &me, &id).await?.state;
+    if state.status != OrderStatus::Paid {
+        let advice = if state.is_pending() {
+            "cancel it to return the money"
+        } else {
+            "there is nothing to refund"
+        };
+        return Err(status_error(state.status, advice));
+    }
+    let Some(pot) = state.escrow() else {
+        let detail = "this order was paid offline: return the money with a new payment";
+        return Err(Problem::conflict(detail).with_code("paid-offline"));
+    };
+    refunds::create(&app, &me, key, PaymentId(pot.sum()), body, Some(state.id)).await
+}
+
+async fn list(Call { app, by: me, at: id, .. }: Call) -> Result<Refunds, Problem> {
+    let state = find_own(&app, &me, &id).await?.state;
+    let refunds = match state.escrow().filter(|_| state.status == OrderStatus::Paid) {
+        Some(pot) => refunds::of_payment(&app, &me, PaymentId(pot.sum())).await?,
+        None => Vec::new(),
+    };
+    Ok(Refunds { refunds, next: None })
+}

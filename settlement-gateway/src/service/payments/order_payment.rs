@@ -1,0 +1,189 @@
+//! Pays an order through the ordinary payment path, so that policies, KYC limits and risk rules
+//! apply. The request is a [`Pay`], which an approval can store and run later.
+
+use super::execute::transfer;
+use super::pay::{check_review_state, decode_entries, owns_account};
+use crate::base::payment_id::PaymentId;
+use crate::dto::orders::{CaptureMethod, Failure, OrderStatus, PaymentMethod};
+use crate::service::Service;
+use crate::service::current_customer::Customer;
+use crate::service::error::Problem;
+use crate::service::posting::order_log::{self, Funding, status_error};
+use crate::service::posting::transfer::{ScreeningOptions, Target, Transfer, key_used};
+use crate::service::posting::{holds, lookup};
+use crate::service::risk::held_payments::HOLD_SECONDS_MAX;
+use crate::service::safety::projection;
+use crate::storage::db::holds::convert;
+use crate::storage::db::orders::{self, Id, Order, State};
+use axum::http::StatusCode;
+use hundi_api::counter::{Pay, Payment};
+use hundi_journal::account::CustomerId;
+use hundi_journal::hold::{EscrowId, HoldTerms};
+use hundi_ledger::money::Amount;
+use hundi_risk::DAY;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+/// The time that a merchant has to capture, including any risk review.
+const AUTHORIZATION_SECONDS: u64 = 7 * DAY;
+/// Refusals are recorded only up to this version, so that they cannot fill the journal.
+const REFUSALS_MAX: u32 = 20;
+
+/// An order in the place of a [`Pay`]'s payee. Clients cannot use this form.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+pub(crate) struct OrderPayee {
+    pub(crate) order: Id,
+    pub(crate) merchant: Id,
+    pub(crate) method: PaymentMethod,
+}
+
+impl OrderPayee {
+    pub(crate) fn encode(self) -> String {
+        format!("order:{}", json!(self))
+    }
+
+    pub(crate) fn of(body: &Pay) -> Option<Self> {
+        serde_json::from_str(body.to.strip_prefix("order:")?).ok()
+    }
+}
+
+/// Pays an order, at most once per idempotency `key`.
+pub(crate) async fn pay(
+    app: &Service,
+    me: &Customer,
+    key: Id,
+    to: OrderPayee,
+    body: &Pay,
+) -> Result<Payment, Problem> {
+    let mut refusal: Option<(u32, Problem)> = None;
+    for _ in 0..order_log::RETRIES_MAX {
+        let order = order_log::load(app, to.order).await?.ok_or_else(order_log::missing)?;
+        if let Some(paid) = find_original(app, key, to).await? {
+            return check_review_state(paid, body);
+        }
+        // A page that was closed and opened again pays with a new key.
+        if let Some((reference, payer)) =
+            order.state.live_payment().and_then(|it| it.reference().zip(it.payer))
+            && me.restrictions.delegate.is_none()
+            && owns_account(me, &CustomerId(payer).to_string())
+        {
+            return lookup::read(app, PaymentId(reference)).await;
+        }
+        // If the order has changed, the refusal may only be a lost race.
+        if let Some((version, problem)) = refusal.take()
+            && version == order.state.version
+        {
+            record_refusal(app, me, &order.state, key, &problem).await?;
+            return Err(problem);
+        }
+        match transfer(app, me, &draft(app, me, key, (&order, to.method), body).await?).await {
+            Err(problem) if problem.is_server_error() => return Err(problem),
+            Err(problem) => refusal = Some((order.state.version, problem)),
+            Ok(_) => {}
+        }
+    }
+    Err(order_log::contended())
+}
+
+/// Finds the payment that an earlier request with this key made.
+pub(crate) async fn find_original(
+    app: &Service,
+    key: Id,
+    to: OrderPayee,
+) -> Result<Option<Payment>, Problem> {
+    if lookup::find_posted(app, key).await?.is_none() {
+        return Ok(None);
+    }
+    projection::catch_up(app).await?;
+    let attempt =
+        app.with_db(move |db| orders::attempt(db, &EscrowId::new(&key, 0).account().0)).await?;
+    if attempt.is_none_or(|it| it.order != to.order) {
+        return Err(key_used("another payment"));
+    }
+    lookup::read(app, PaymentId(key)).await.map(Some)
+}
+
+async fn draft(
+    app: &Service,
+    me: &Customer,
+    key: Id,
+    (order, method): (&Order, PaymentMethod),
+    body: &Pay,
+) -> Result<Transfer, Problem> {
+    let (state, now) = (&order.state, holds::start_time(app).await?);
+    let status = match state.status {
+        // Bank time lags after an outage. Refusing by the clock is safe, because it records nothing.
+        OrderStatus::Open if state.expires_at <= now => OrderStatus::Expired,
+        OrderStatus::Authorized => OrderStatus::Paid,
+        status => status,
+    };
+    if status != OrderStatus::Open {
+        return Err(status_error(status, "nothing was taken from your account. Ask the shop"));
+    }
+    if method == PaymentMethod::Offline || !state.payment_methods.contains(&method) {
+        let detail = format!(
+            "this order cannot be paid online as {}: open its checkout page, which offers {}",
+            json!(method),
+            json!(state.payment_methods)
+        );
+        return Err(Problem::conflict(detail).with_code("payment-method"));
+    }
+    let default = me.account_in(&state.currency).map(|it| it.to_string());
+    let (from, row) = me.account(body.from.as_deref().or(default.as_deref()))?;
+    if row.currency.code() != state.currency {
+        let detail =
+            format!("this order is in {}: pay from an account in that currency", state.currency);
+        return Err(Problem::conflict(detail).with_code("other-currency"));
+    }
+    if from.0 == state.account {
+        let detail = "an account cannot pay its own order: pay as another customer";
+        return Err(Problem::input(detail).with_code("same-account"));
+    }
+    let wait = match state.capture_method {
+        CaptureMethod::Automatic => HOLD_SECONDS_MAX,
+        CaptureMethod::Manual => AUTHORIZATION_SECONDS,
+    };
+    let amount = Amount::new(state.amount_minor)?;
+    let terms = HoldTerms {
+        payee: Some(CustomerId(state.account)),
+        deadline: Some(now.saturating_add(wait)),
+        ..HoldTerms::new(key, convert::ORDER, *from, (amount, row.currency), now)
+    };
+    Ok(Transfer {
+        id: PaymentId(key),
+        from: *from,
+        target: Target::Order(
+            Funding { next: state.next(app.clock.micros()), terms: terms.into(), method }.into(),
+        ),
+        currency: row.currency,
+        amount,
+        memo: Some(order.memo()),
+        recalled: decode_entries(&body.entries)?,
+        terms: ScreeningOptions::from_location(body.place)?
+            .allow_review_hold(body.may_wait.then_some(wait)),
+    })
+}
+
+/// Reports a refusal to the merchant, unless it only asks the payer for a further step.
+async fn record_refusal(
+    app: &Service,
+    me: &Customer,
+    state: &State,
+    key: Id,
+    problem: &Problem,
+) -> Result<(), Problem> {
+    let awaits_approval = me.restrictions.requests_approval
+        && problem.params.as_ref().is_some_and(|it| it["can_ask"] == true);
+    let failure = match problem.status {
+        _ if awaits_approval || problem.has_code("needs-review") => return Ok(()),
+        _ if problem.has_code("funds") => Failure::Funds,
+        StatusCode::FORBIDDEN => Failure::Refused,
+        _ => return Ok(()),
+    };
+    if state.version < REFUSALS_MAX && state.refused != Some(key) {
+        let next =
+            State { failure: Some(failure), refused: Some(key), ..state.next(app.clock.micros()) };
+        order_log::append(app, next).await?;
+    }
+    Ok(())
+}

@@ -1,0 +1,277 @@
+//! The state machine of orders (docs/decisions/0036-keep-orders-in-the-journal.md).
+//!
+//! Each change appends the order's next version to the journal, in the same commit as the change to
+//! its hold. The journal accepts each version once, so of two racing changes one has no effect: the
+//! function returns `false`, and its caller loads the order and decides again.
+
+use super::holds;
+use super::instruction::Instruction;
+use super::transfer::posting_error;
+use crate::bank::handle::AskBankError;
+use crate::dto::orders::{CaptureMethod, Failure, OrderStatus, PaymentMethod};
+use crate::service::Service;
+use crate::service::error::Problem;
+use crate::service::safety::projection;
+use crate::service::safety::recovery_records::Fact;
+use crate::storage::db::holds::convert;
+use crate::storage::db::orders::{self, Id, Order, Payment, Source, State};
+use hundi_journal::account::CustomerId;
+use hundi_journal::bank::HandleError;
+use hundi_journal::hold::{Actor, Ending, Hold, HoldError, HoldInput, HoldTerms};
+use hundi_journal::input::Input;
+use hundi_journal::operation::OperateError;
+use hundi_ledger::money::Amount;
+use hundi_node::money::parse_currency;
+
+/// A payment of an open order, before it is posted.
+#[derive(Clone, Debug)]
+pub(crate) struct Funding {
+    /// The order's next version, as yet unchanged.
+    pub(crate) next: State,
+    pub(crate) terms: Box<HoldTerms>,
+    pub(crate) method: PaymentMethod,
+}
+
+impl Funding {
+    /// Adds the order's changes to the instruction that opens its hold. `review` has the hold's
+    /// terms if a risk rule holds the payment.
+    pub(crate) fn attach(&self, instruction: &mut Instruction, review: Option<&HoldTerms>) {
+        let terms = review.unwrap_or(&self.terms);
+        let payment = Payment {
+            source: Source::Hold {
+                reference: terms.reference,
+                deadline: terms.deadline.unwrap_or(u64::MAX),
+            },
+            payer: Some(terms.owner.0),
+            method: self.method,
+            needs_review: review.is_some(),
+        };
+        let status =
+            if review.is_some() { OrderStatus::Processing } else { OrderStatus::Authorized };
+        let funded = State {
+            status,
+            payment: Some(payment),
+            failure: None,
+            refused: None,
+            ..self.next.clone()
+        };
+        instruction.unused_record = Some(funded.record_id());
+        instruction.records.push(note(&funded));
+        if review.is_none() && funded.capture_method == CaptureMethod::Automatic {
+            let capture = HoldInput::Capture { pot: terms.pot(), amount: None, actor: Actor::Bank };
+            let paid = captured(funded.next(0), funded.amount_minor);
+            instruction.records.extend([Input::Hold(capture), note(&paid)]);
+        }
+    }
+}
+
+pub(crate) fn is_order(hold: &Hold) -> bool {
+    [convert::ORDER, convert::ORDER_REVIEW].contains(&hold.terms.purpose)
+}
+
+/// Reads an order, after recording any expiry that is due.
+pub(crate) async fn load(app: &Service, id: Id) -> Result<Option<Order>, Problem> {
+    let mut has_lost = false;
+    let mut version = None;
+    loop {
+        projection::catch_up(app).await?;
+        let stored = app.with_db(move |db| orders::find(db, &id)).await?;
+        let Some(order) = retain_journalled(app, Vec::from_iter(stored)).await?.pop() else {
+            return Ok(None);
+        };
+        if version.replace(order.state.version) == Some(order.state.version) && has_lost {
+            return Err(contended());
+        }
+        match advance(app, &order.state).await? {
+            Some(has_won) => has_lost = !has_won,
+            None => return Ok(Some(order)),
+        }
+    }
+}
+
+/// Drops the orders that the journal lacks, because it was restored and the database was not.
+pub(crate) async fn retain_journalled(
+    app: &Service,
+    mut all: Vec<Order>,
+) -> Result<Vec<Order>, Problem> {
+    let (past, network) = (app.bank.ask(|bank| bank.past().clone()).await?, app.network);
+    app.with_journal(move |journal| {
+        all.retain(|it| past.record(&network, it.state.record_id()).is_some());
+        journal.sound().map(|()| all)
+    })
+    .await
+}
+
+/// Makes the change that needs no request, if there is one: an expiry, or the rest of a commit that
+/// a rebuild recovered only in part.
+async fn advance(app: &Service, state: &State) -> Result<Option<bool>, Problem> {
+    let Some(due) = state.due_at() else { return Ok(None) };
+    let Some(now) = writable_time(app).await? else { return Ok(None) };
+    let hold = match state.escrow() {
+        Some(pot) => holds::find(app, pot).await?,
+        None => None,
+    };
+    let next = state.next(app.clock.micros());
+    let next = match hold {
+        Some(Hold { end: Some((Ending::Captured, _)), progress, .. }) => {
+            captured(next, state.amount_minor.saturating_sub(progress.returned.minor()))
+        }
+        Some(Hold { end: Some((_, actor)), .. }) => returned(next, actor),
+        Some(hold) if due == 0 => {
+            let instruction = Instruction::automatic_capture(hold.terms.pot());
+            return commit(app, instruction, &captured(next, state.amount_minor)).await.map(Some);
+        }
+        None if due <= now => State { status: OrderStatus::Expired, ..next },
+        _ => return Ok(None),
+    };
+    append(app, next).await.map(Some)
+}
+
+/// Returns bank time, unless the bank is stopped or its disk is full.
+pub(crate) async fn writable_time(app: &Service) -> Result<Option<u64>, Problem> {
+    let clock = app.clock.now();
+    let now =
+        app.bank.ask(move |bank| bank.fault().is_none().then(|| bank.hold_time(clock))).await?;
+    Ok(now.filter(|_| app.monitor.writes.is_journal_writable()))
+}
+
+/// Appends a version that moves no money.
+pub(crate) async fn append(app: &Service, next: State) -> Result<bool, Problem> {
+    let done = app.bank.handle_unless_recorded(Some(next.record_id()), vec![note(&next)]).await;
+    finish(app, &next, done.map(drop)).await
+}
+
+/// Pays `amount` of the order's hold to the merchant, and returns the rest to the payer.
+pub(crate) async fn capture(
+    app: &Service,
+    state: &State,
+    hold: &Hold,
+    amount: Amount,
+    actor: Actor,
+) -> Result<bool, Problem> {
+    let input =
+        Input::Hold(HoldInput::Capture { pot: hold.terms.pot(), amount: Some(amount), actor });
+    let instruction = Instruction { input, ..Instruction::capture(&hold.terms, actor, None) };
+    commit(app, instruction, &captured(state.next(app.clock.micros()), amount.minor())).await
+}
+
+/// Returns any held money to its payer. If the actor is the merchant, this cancels the order.
+pub(crate) async fn void(app: &Service, state: &State, actor: Actor) -> Result<bool, Problem> {
+    let next = returned(state.next(app.clock.micros()), actor);
+    match state.escrow() {
+        Some(pot) => commit(app, Instruction::void(pot, actor), &next).await,
+        None => append(app, next).await,
+    }
+}
+
+/// Clears or returns an order's payment. Does nothing unless it is still under review.
+pub(crate) async fn end_review(
+    app: &Service,
+    hold: &Hold,
+    is_cleared: bool,
+    actor: Actor,
+) -> Result<(), Problem> {
+    let pot = hold.terms.pot();
+    projection::catch_up(app).await?;
+    let order = match app.with_db(move |db| orders::attempt(db, &pot.account().0)).await? {
+        Some(attempt) => load(app, attempt.order).await?,
+        None => None,
+    };
+    let Some(state) = order.map(|it| it.state).filter(|it| it.escrow() == Some(pot)) else {
+        // The hold has ended, or a rebuild recovered it without its order.
+        return holds::cancel(app, hold.clone(), actor).await.map(drop);
+    };
+    match state.capture_method {
+        _ if state.status != OrderStatus::Processing => return Ok(()),
+        _ if !is_cleared => void(app, &state, actor).await?,
+        CaptureMethod::Automatic => {
+            capture(app, &state, hold, hold.progress.balance, actor).await?
+        }
+        CaptureMethod::Manual => append(app, authorized(state.next(app.clock.micros()))).await?,
+    };
+    Ok(())
+}
+
+/// The number of times that a request decides again after losing a race.
+pub(crate) const RETRIES_MAX: usize = 32;
+
+pub(crate) fn contended() -> Problem {
+    Problem::unavailable("other requests are changing this order: try again")
+        .with_code("order-busy")
+}
+
+/// Returns the error for a request that the order's status does not allow.
+pub(crate) fn status_error(status: OrderStatus, advice: &str) -> Problem {
+    let (code, cause) = match status {
+        OrderStatus::Open => ("order-unpaid", "has not been paid"),
+        OrderStatus::Processing => {
+            ("order-processing", "has a payment that the bank is still processing")
+        }
+        OrderStatus::Authorized => ("order-authorized", "is authorized, but not captured"),
+        OrderStatus::Paid | OrderStatus::PartiallyRefunded | OrderStatus::Refunded => {
+            ("order-paid", "is already paid")
+        }
+        OrderStatus::Cancelled => ("order-cancelled", "was cancelled"),
+        OrderStatus::Expired => ("order-expired", "has expired"),
+    };
+    Problem::conflict(format!("this order {cause}: {advice}")).with_code(code)
+}
+
+pub(crate) fn missing() -> Problem {
+    Problem::not_found("there is no such order: check its ID").with_code("no-order")
+}
+
+fn authorized(next: State) -> State {
+    let payment = next.payment.map(|it| Payment { needs_review: false, ..it });
+    State { status: OrderStatus::Authorized, payment, ..next }
+}
+
+fn captured(next: State, captured_minor: u64) -> State {
+    let paid_at = Some(next.changed_micros / 1_000_000);
+    State { status: OrderStatus::Paid, captured_minor, paid_at, ..authorized(next) }
+}
+
+fn returned(next: State, actor: Actor) -> State {
+    let failure = match actor {
+        _ if actor == Actor::Account(CustomerId(next.account)) => {
+            return State { status: OrderStatus::Cancelled, ..next };
+        }
+        _ if next.status == OrderStatus::Authorized => {
+            return State { status: OrderStatus::Expired, ..next };
+        }
+        Actor::Account(_) => Failure::Withdrawn,
+        Actor::Staff(_) => Failure::Declined,
+        Actor::Bank => Failure::ReviewExpired,
+    };
+    State { status: OrderStatus::Open, failure: Some(failure), ..next }
+}
+
+fn note(state: &State) -> Input {
+    Input::Note(Fact::Order(state.clone().into()).encode(state.record_id(), state.changed_micros))
+}
+
+async fn commit(app: &Service, instruction: Instruction, next: &State) -> Result<bool, Problem> {
+    let instruction = Instruction {
+        unused_record: Some(next.record_id()),
+        records: vec![note(next)],
+        ..instruction
+    };
+    finish(app, next, instruction.post(app).await?.map(drop)).await
+}
+
+async fn finish(
+    app: &Service,
+    next: &State,
+    done: Result<(), AskBankError>,
+) -> Result<bool, Problem> {
+    projection::catch_up(app).await?;
+    match done {
+        Ok(()) => Ok(true),
+        Err(AskBankError::Refused(
+            HandleError::Operate(OperateError::Reference) | HandleError::Hold(HoldError::Ended(_)),
+        )) => Ok(false),
+        Err(error) => {
+            Err(posting_error(error, parse_currency(&next.currency).map_err(Problem::internal)?))
+        }
+    }
+}

@@ -1,0 +1,218 @@
+//! Orders. Their [`State`] is projected from the journal; only the merchant's text ([`Details`])
+//! is stored here alone, and is erased with the merchant.
+
+pub(crate) mod index;
+pub(crate) mod project;
+
+use super::Database;
+use super::collections::Collection;
+use crate::base::bounds::MEMO_CHARS_MAX;
+use crate::base::payment_id::PaymentId;
+use crate::dto::orders::{CaptureMethod, Failure, OrderItem, OrderStatus, PaymentMethod};
+use crate::storage::journal::StoreError;
+use borsh::{BorshDeserialize, BorshSerialize};
+use hundi_journal::hold::EscrowId;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+pub(crate) type Id = [u8; 16];
+
+const ORDERS: Collection<Order> = Collection::of("order");
+pub(crate) const DETAILS: Collection<Details> = Collection::of("order details");
+/// Order IDs by idempotency key.
+pub(crate) const KEYS: Collection<Id> = Collection::of("order key");
+/// Keyed by escrow account or offline entry, and indexed by the payer's reference.
+const ATTEMPTS: Collection<Attempt> = Collection::of("order attempt");
+
+/// One version of an order. It is stored in the journal: do not change its fields or their order.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]
+pub(crate) struct State {
+    pub(crate) id: Id,
+    /// Counts from 0. The journal accepts each version once.
+    pub(crate) version: u32,
+    /// The hash of the idempotency key that created the order.
+    pub(crate) key: Id,
+    /// The merchant's account.
+    pub(crate) account: Id,
+    pub(crate) currency: String,
+    pub(crate) amount_minor: u64,
+    pub(crate) capture_method: CaptureMethod,
+    pub(crate) payment_methods: Vec<PaymentMethod>,
+    pub(crate) till: Option<Id>,
+    pub(crate) payment_link: Option<Id>,
+    pub(crate) created_micros: u64,
+    pub(crate) changed_micros: u64,
+    pub(crate) expires_at: u64,
+    /// Stays `Paid` after refunds: see [`Order::status`].
+    pub(crate) status: OrderStatus,
+    /// The current payment, or the one that this version returned to its payer.
+    pub(crate) payment: Option<Payment>,
+    pub(crate) failure: Option<Failure>,
+    /// The reference of the last refused attempt, so that its retries are not announced again.
+    pub(crate) refused: Option<Id>,
+    pub(crate) captured_minor: u64,
+    pub(crate) paid_at: Option<u64>,
+    pub(crate) refunded_offline_minor: u64,
+}
+
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
+)]
+pub(crate) struct Payment {
+    pub(crate) source: Source,
+    /// `None` for an offline payer at another bank.
+    pub(crate) payer: Option<Id>,
+    pub(crate) method: PaymentMethod,
+    /// Whether the payment was held for risk review, and has not been cleared.
+    pub(crate) needs_review: bool,
+}
+
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
+)]
+pub(crate) enum Source {
+    Hold { reference: Id, deadline: u64 },
+    Offline { entry: [u8; 32] },
+}
+
+/// The merchant's text.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Details {
+    /// The hash of the creating request. `None` if the details were lost.
+    pub(crate) fingerprint: Option<Id>,
+    pub(crate) reference: Option<String>,
+    pub(crate) description: Option<String>,
+    pub(crate) items: Vec<OrderItem>,
+    pub(crate) metadata: BTreeMap<String, String>,
+    pub(crate) success_url: Option<String>,
+    pub(crate) cancel_url: Option<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Order {
+    pub(crate) state: State,
+    /// The amount of each online refund, by its index.
+    pub(crate) refunds: BTreeMap<u8, u64>,
+    #[serde(skip)]
+    pub(crate) details: Details,
+}
+
+/// A payment into an order, including one that was returned.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Attempt {
+    pub(crate) order: Id,
+    pub(crate) payment: Payment,
+    /// The amount that returned to the payer without being captured.
+    released_minor: u64,
+}
+
+impl State {
+    /// Returns the next version, for the caller to change.
+    pub(crate) fn next(&self, now_micros: u64) -> Self {
+        Self {
+            version: self.version.saturating_add(1),
+            changed_micros: now_micros.max(self.changed_micros.saturating_add(1)),
+            payment: self.live_payment(),
+            ..self.clone()
+        }
+    }
+
+    /// Returns the ID of this version's journal record.
+    pub(crate) fn record_id(&self) -> Id {
+        derive_id(&[b"version", &self.id, &self.version.to_be_bytes()])
+    }
+
+    /// Returns the payment, unless it was returned uncaptured.
+    pub(crate) fn live_payment(&self) -> Option<Payment> {
+        self.payment.filter(|_| self.is_pending() || self.status == OrderStatus::Paid)
+    }
+
+    /// Whether a payment has been made that the merchant has not yet received.
+    pub(crate) fn is_pending(&self) -> bool {
+        matches!(self.status, OrderStatus::Processing | OrderStatus::Authorized)
+    }
+
+    /// Returns the escrow account of the live payment, if that was made online.
+    pub(crate) fn escrow(&self) -> Option<EscrowId> {
+        Some(EscrowId::new(&self.live_payment()?.reference()?, 0))
+    }
+
+    /// Returns the bank time at which the order changes without a request.
+    pub(crate) fn due_at(&self) -> Option<u64> {
+        match (self.status, self.payment.map(|it| it.source)) {
+            (OrderStatus::Open, _) => Some(self.expires_at),
+            (OrderStatus::Authorized, _) if self.capture_method == CaptureMethod::Automatic => {
+                Some(0)
+            }
+            (_, Some(Source::Hold { deadline, .. })) if self.is_pending() => Some(deadline),
+            _ => None,
+        }
+    }
+}
+
+impl Payment {
+    pub(crate) fn offline(entry: [u8; 32], payer: Option<Id>) -> Self {
+        let source = Source::Offline { entry };
+        Self { source, payer, method: PaymentMethod::Offline, needs_review: false }
+    }
+
+    /// Returns the payer's ID of an online payment.
+    pub(crate) fn reference(&self) -> Option<Id> {
+        if let Source::Hold { reference, .. } = self.source { Some(reference) } else { None }
+    }
+}
+
+impl Order {
+    pub(crate) fn refunded_minor(&self) -> u64 {
+        self.refunds.values().copied().fold(self.state.refunded_offline_minor, u64::saturating_add)
+    }
+
+    pub(crate) fn status(&self) -> OrderStatus {
+        match self.refunded_minor() {
+            0 => self.state.status,
+            refunded if refunded < self.state.captured_minor => OrderStatus::PartiallyRefunded,
+            _ => OrderStatus::Refunded,
+        }
+    }
+
+    /// Returns the text for both parties' statements.
+    pub(crate) fn memo(&self) -> String {
+        let Details { reference, description, .. } = &self.details;
+        let parts: Vec<&str> = reference.iter().chain(description).map(String::as_str).collect();
+        if parts.is_empty() {
+            return format!("Order {}", PaymentId(self.state.id));
+        }
+        parts.join(": ").chars().take(MEMO_CHARS_MAX).collect()
+    }
+}
+
+pub(crate) fn derive_id(parts: &[&[u8]]) -> Id {
+    let hash = blake3::derive_key("hundi 2026 order", &parts.concat());
+    std::array::from_fn(|at| hash[at])
+}
+
+/// Reads an order as last projected.
+pub(crate) fn find(db: &dyn Database, id: &Id) -> Result<Option<Order>, StoreError> {
+    let Some(order) = ORDERS.get(db, id)? else { return Ok(None) };
+    Ok(Some(Order { details: DETAILS.get(db, id)?.unwrap_or_default(), ..order }))
+}
+
+/// Finds a payment into an order by its escrow account or its offline entry.
+pub(crate) fn attempt(db: &dyn Database, key: &[u8]) -> Result<Option<Attempt>, StoreError> {
+    ATTEMPTS.get(db, key)
+}
+
+/// Finds an order by a payment's escrow account or offline entry.
+pub(crate) fn for_payment(db: &dyn Database, key: &[u8]) -> Result<Option<Order>, StoreError> {
+    attempt(db, key)?.map_or(Ok(None), |it| find(db, &it.order))
+}
+
+/// Returns the uncaptured amounts of those payments that paid orders. They no longer count against
+/// daily limits.
+pub(crate) fn released(
+    db: &dyn Database,
+    references: &[Id],
+) -> Result<BTreeMap<Id, u64>, StoreError> {
+    let attempts = ATTEMPTS.about_any(db, references)?.into_iter();
+    Ok(attempts.filter_map(|it| Some((it.payment.reference()?, it.released_minor))).collect())
+}

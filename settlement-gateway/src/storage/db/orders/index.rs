@@ -1,0 +1,81 @@
+//! Indexes of orders. A key is a 16-byte list name, a time and the order's ID, so that a page is one
+//! range scan of the primary key.
+
+use super::{Id, Order, State, derive_id};
+use crate::dto::orders::OrderStatus;
+use crate::storage::db::collections::Collection;
+use crate::storage::db::rows::{SqlStatement, Value};
+use crate::storage::db::{Database, if_migrated};
+use crate::storage::journal::StoreError;
+use hundi_ledger::codec;
+
+const KIND: &str = "order index";
+const INDEX: Collection<()> = Collection::of(KIND);
+const RANGE: &str =
+    "SELECT id FROM drawer WHERE kind = $1 AND id > $2 AND id <= $3 ORDER BY id LIMIT $4";
+/// The list of orders by [`State::due_at`].
+const DUE: Id = *b"orders due......";
+
+/// A place in a list: a time and an order.
+pub(crate) type Position = (u64, Id);
+
+/// Returns an order's place in a merchant's lists. The time is inverted to put the newest first.
+pub(crate) fn position(state: &State) -> Position {
+    (!state.created_micros, state.id)
+}
+
+/// Names the list of an account's orders, optionally of one till or link (`origin`) and one status.
+pub(crate) fn by_status(account: &Id, origin: Option<Id>, status: Option<OrderStatus>) -> Id {
+    derive_id(&[b"status", account, &codec::encode(&(origin, status))])
+}
+
+pub(crate) fn by_reference(account: &Id, reference: &str) -> Id {
+    derive_id(&[b"reference", account, reference.as_bytes()])
+}
+
+fn key(list: Id, (time, order): Position) -> Vec<u8> {
+    [&list[..], &time.to_be_bytes(), &order].concat()
+}
+
+fn keys(order: &Order) -> Vec<Vec<u8>> {
+    let state @ State { account, .. } = &order.state;
+    let origins = state.till.into_iter().chain(state.payment_link).map(Some).chain([None]);
+    let lists = origins
+        .flat_map(|it| [None, Some(order.status())].map(|status| by_status(account, it, status)));
+    let lists = lists.chain(order.details.reference.iter().map(|it| by_reference(account, it)));
+    let due = state.due_at().map(|at| key(DUE, (at, state.id)));
+    lists.map(|list| key(list, position(state))).chain(due).collect()
+}
+
+/// Builds the statements that move an order from the lists of `before` to those of `after`.
+pub(crate) fn update_stmts(
+    before: Option<&Order>,
+    after: &Order,
+) -> Result<Vec<SqlStatement>, StoreError> {
+    let (old, new) = (before.map(keys).unwrap_or_default(), keys(after));
+    let removed = old.iter().filter(|it| !new.contains(it)).map(|it| Ok(INDEX.forgetting(it)));
+    removed.chain(new.iter().map(|it| INDEX.adding(it, Some(after.state.account), &()))).collect()
+}
+
+/// Reads up to `limit` places that follow `after` and have a time up to `until`.
+pub(crate) fn range(
+    db: &dyn Database,
+    list: Id,
+    (after, until): (Position, u64),
+    limit: usize,
+) -> Result<Vec<Position>, StoreError> {
+    let [after, until] = [after, (until, [u8::MAX; 16])].map(|it| Value::Bytes(key(list, it)));
+    let rows =
+        if_migrated(db.select(&(RANGE, vec![KIND.into(), after, until, (limit as u64).into()])))?;
+    let read =
+        |key: [u8; 40]| Some((u64::from_be_bytes(*key[16..].first_chunk()?), *key.last_chunk()?));
+    Ok(rows.into_iter().filter_map(|mut row| read(row.bytes()?)).collect())
+}
+
+pub(crate) fn due(db: &dyn Database, now: u64, limit: usize) -> Result<Vec<Position>, StoreError> {
+    range(db, DUE, (Position::default(), now), limit)
+}
+
+pub(crate) fn remove_due(db: &dyn Database, position: Position) -> Result<(), StoreError> {
+    INDEX.forget(db, &key(DUE, position))
+}
