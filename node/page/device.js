@@ -8,9 +8,9 @@ const ALWAYS_POST = /^\/v1\/(account|logins\/device)/;
 
 /** Why the device did not do what was asked; `status` is 0 when it does not answer. */
 export class Refused extends Error {
-  constructor({ status, detail, code }) {
+  constructor({ status, detail, code, params }) {
     super(told(code, detail));
-    Object.assign(this, { status, detail, code });
+    Object.assign(this, { status, detail, code, params });
   }
 }
 

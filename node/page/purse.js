@@ -17,7 +17,7 @@ const lacking = async (minor) => minor - (await ask("/v1/account", {})).balance_
 export const spendable = (account, balance) =>
   account.balance_minor + Math.min(balance.left_minor + (balance.returning_minor ?? 0), account.devices.find((it) => it.is_this)?.reserved_minor ?? 0);
 
-/** A gateway of an earlier release does not know `entries`, and a refund takes none. */
+/** A gateway of an earlier release does not know `entries`, and gives that error no code. */
 const isEarlier = ({ status, code }) => status === 422 && !code;
 
 /**

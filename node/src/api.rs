@@ -13,7 +13,7 @@ pub mod window;
 
 pub use embedded::Embedded;
 
-use crate::bank::BankLink;
+use crate::bank::{BankLink, RelayedProblem};
 use crate::daemon::{Daemon, Stopped};
 use crate::near::{self, BoxName};
 use crate::serve;
@@ -190,15 +190,18 @@ impl<S: Send + Sync, T: DeserializeOwned> FromRequest<S> for Body<T> {
 }
 
 /// A refusal, spelled as problem+json (RFC 9457).
-pub(crate) struct ApiError {
-    status: StatusCode,
-    detail: String,
-    code: Option<String>,
-}
+pub(crate) struct ApiError(RelayedProblem);
 
 impl ApiError {
     pub(crate) fn new(status: StatusCode, detail: impl Into<String>) -> Self {
-        Self { status, detail: detail.into(), code: None }
+        Problem { title: String::new(), status: status.as_u16(), detail: detail.into(), code: None }
+            .into()
+    }
+
+    /// Marks a request that broke off, and can be sent again.
+    fn retryable(mut self, code: &str) -> Self {
+        (self.0.problem.code, self.0.retryable) = (Some(code.to_owned()), Some(true));
+        self
     }
 
     /// The request cannot be meant.
@@ -219,8 +222,14 @@ impl From<Refusal> for ApiError {
 }
 
 impl From<Problem> for ApiError {
-    fn from(Problem { status, detail, code, .. }: Problem) -> Self {
-        Self { status: StatusCode::from_u16(status).unwrap_or(StatusCode::CONFLICT), detail, code }
+    fn from(problem: Problem) -> Self {
+        Self(problem.into())
+    }
+}
+
+impl From<RelayedProblem> for ApiError {
+    fn from(relayed: RelayedProblem) -> Self {
+        Self(relayed)
     }
 }
 
@@ -231,14 +240,12 @@ impl From<Stopped> for ApiError {
 }
 
 impl IntoResponse for ApiError {
-    fn into_response(self) -> Response {
-        let problem = Problem {
-            title: self.status.canonical_reason().unwrap_or("refused").to_owned(),
-            status: self.status.as_u16(),
-            detail: self.detail,
-            code: self.code,
-        };
-        let mut response = (self.status, Json(problem)).into_response();
+    fn into_response(mut self) -> Response {
+        let problem = &mut self.0.problem;
+        let status = StatusCode::from_u16(problem.status).unwrap_or(StatusCode::CONFLICT);
+        (problem.status, problem.title) =
+            (status.as_u16(), status.canonical_reason().unwrap_or("refused").to_owned());
+        let mut response = (status, Json(self.0)).into_response();
         let kind = header::HeaderValue::from_static("application/problem+json");
         response.headers_mut().insert(header::CONTENT_TYPE, kind);
         response

@@ -5,11 +5,13 @@
 mod client;
 mod delegate_keys;
 mod membership;
+mod problem;
 mod time_jumps;
 mod uplink;
 
 pub use client::{BankClient, Dialer, UNREACHABLE};
 pub use membership::Membership;
+pub use problem::RelayedProblem;
 
 use crate::daemon::{Daemon, Remote};
 use data_encoding::BASE64;
@@ -125,7 +127,7 @@ impl BankLink {
     }
 
     /// Answers one of the wallet routes that only a joined device has.
-    pub(crate) async fn handle(&self, route: &str, body: Value) -> Result<Value, Problem> {
+    pub(crate) async fn handle(&self, route: &str, body: Value) -> Result<Value, RelayedProblem> {
         if let Some(action) = route.strip_prefix(vouchers::PATH).map(str::to_owned) {
             let (now, is_signing) = (self.daemon.clock().now_s(), action == "sign");
             let answer = self

@@ -32,6 +32,7 @@ use crate::recovery::rebuild::{UNPACKED, has_books, placeholder_rows};
 use crate::service::Service;
 use crate::service::admission::Admission;
 use crate::service::cache::CustomerCache;
+use crate::service::events::webhook_client::Outbound;
 use crate::service::payments::sweeps;
 use crate::service::safety::projection;
 use crate::service::state::ServiceState;
@@ -135,7 +136,7 @@ pub async fn build_with_options(
     clock: Clock,
     options: Options,
 ) -> Result<Application, BuildError> {
-    let Options { android, penalty } = options;
+    let Options { android, penalty, webhooks } = options;
     let Config {
         home, access, store, listen, api, monitoring, mdns, reach, peers, bluetooth, ..
     } = config;
@@ -261,6 +262,7 @@ pub async fn build_with_options(
         db: register,
         public_url: people_url,
         android,
+        outbound: Outbound::new(&back_office.programs.webhook_networks, &webhooks),
         state: ServiceState::new(back_office, name, address),
         dir: home.dir().to_path_buf(),
         projection: projection::Projection::default(),
@@ -541,6 +543,7 @@ impl Application {
             intakes.spawn(replication::run(Arc::clone(&shared), Arc::clone(high_water)));
         }
         intakes.spawn(crate::service::accounts::cash_debts::run(Arc::clone(&shared)));
+        intakes.spawn(jobs::expiry::run(Arc::clone(&shared)));
         intakes.spawn(sweeps::run(Arc::clone(&shared)));
         intakes.spawn(crate::service::posting::holds::run(Arc::clone(&shared)));
         intakes.spawn(crate::service::orders::expiry::run(Arc::clone(&shared)));

@@ -6,6 +6,7 @@ pub mod collector;
 pub mod compat;
 pub mod export_columns;
 pub mod settings;
+pub mod webhooks;
 
 use crate::base::time_zone::Zone;
 use crate::keys::Access;
@@ -74,6 +75,8 @@ pub struct Options {
     pub android: android::Android,
     /// The penalty of new grants.
     pub penalty: Penalty,
+    /// Trusted authorities and reachable networks of webhooks.
+    pub webhooks: webhooks::Webhooks,
 }
 
 /// Configuration of the public listener, which serves the web wallet and customer API.
@@ -128,7 +131,7 @@ pub struct ApiClientPolicy {
     pub limit_logins: bool,
     /// Origins allowed to call the customer API from a browser (CORS).
     pub origins: Vec<String>,
-    /// Internal networks that webhooks may reach in addition to the public internet.
+    /// Internal networks that the bank's own webhooks may reach in addition to the public internet.
     pub webhook_networks: Vec<IpNet>,
 }
 

@@ -9,3 +9,4 @@ mod middleware;
 mod pages;
 mod passkeys;
 pub mod public;
+mod statuses;

@@ -1,5 +1,6 @@
 //! Background jobs that run beside the HTTP listeners.
 
+pub(crate) mod expiry;
 pub(crate) mod limit_renewal;
 pub(crate) mod offline_policies;
 pub(crate) mod operations_file;

@@ -81,6 +81,7 @@ pub(crate) struct Service {
     /// The URL at which customers open the web wallet and portal, if the gateway serves them.
     pub(crate) public_url: Option<String>,
     pub(crate) android: Android,
+    pub(crate) outbound: events::webhook_client::Outbound,
     pub(crate) state: ServiceState,
     pub(crate) projection: projection::Projection,
     pub(crate) cache: cache::CustomerCache,

@@ -2,16 +2,17 @@
 
 import { told } from "/page/words.js";
 
-/** @typedef {{ status: number, detail: string, code?: string }} Refusal */
+/** @typedef {{ status: number, detail: string, code?: string, params?: object }} Refusal */
 
 /** A refused request. `status` is 0 if the bank was not reached. */
 export class Refused extends Error {
   /** @param {Refusal} refusal */
-  constructor({ status, detail, code }) {
+  constructor({ status, detail, code, params }) {
     super(told(code, detail));
     this.status = status;
     this.detail = detail;
     this.code = code;
+    this.params = params;
   }
 }
 

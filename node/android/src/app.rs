@@ -5,8 +5,7 @@ use crate::keys::DataKey;
 use crate::nfc::Tag;
 use crate::node::{Node, Settings, unavailable};
 use crate::platform::Facts;
-use hundi_api::Problem;
-use hundi_node::bank::UNREACHABLE;
+use hundi_node::bank::{RelayedProblem, UNREACHABLE};
 use hundi_service::Refusal;
 use hundi_transport_ble::hosted::Host;
 use serde_json::{Value, json};
@@ -63,18 +62,18 @@ impl App {
         let message: Value = serde_json::from_str(message).unwrap_or_default();
         let response = match self.dispatch(&message) {
             Ok(answer) => json!({ "id": message["id"], "answer": answer }),
-            Err(mut problem) => {
+            Err(mut refused) => {
                 // The page's convention for an unknown outcome.
-                if problem.code.as_deref() == Some(UNREACHABLE) {
-                    problem.status = 0;
+                if refused.problem.code.as_deref() == Some(UNREACHABLE) {
+                    refused.problem.status = 0;
                 }
-                json!({ "id": message["id"], "refused": problem })
+                json!({ "id": message["id"], "refused": refused })
             }
         };
         response.to_string()
     }
 
-    fn dispatch(&self, message: &Value) -> Result<Value, Problem> {
+    fn dispatch(&self, message: &Value) -> Result<Value, RelayedProblem> {
         let failure = lock(&self.failure).clone();
         let not_started = || Refusal { status: 503, ..Refusal::conflict("the node is starting") };
         let (runtime, node) =

@@ -8,6 +8,7 @@ use crate::platform::Facts;
 use crate::{background, page_store, self_test};
 use hundi_api::Problem;
 use hundi_api::people::Phone;
+use hundi_node::bank::RelayedProblem;
 use hundi_node::bank::{BankClient, Dialer};
 use hundi_node::daemon::Adapter;
 use hundi_node::disk;
@@ -104,7 +105,7 @@ impl Node {
         self: &Arc<Self>,
         path: &str,
         body: Option<Value>,
-    ) -> Result<Value, Problem> {
+    ) -> Result<Value, RelayedProblem> {
         match (path, body) {
             ("/app/platform", Some(body)) => {
                 let facts = serde_json::from_value(body).map_err(Refusal::input)?;
@@ -128,18 +129,18 @@ impl Node {
             }
             ("/app/wake", Some(_)) => Ok(json!({ "next_s": background::wake(self).await })),
             ("/app/self-test", Some(_)) => Ok(self_test::run(self).await),
-            ("/app/forget", Some(_)) => self.forget().await.map(|()| json!({})),
-            ("/v1/phone", None) => self.status().await,
+            ("/app/forget", Some(_)) => Ok(self.forget().await.map(|()| json!({}))?),
+            ("/v1/phone", None) => Ok(self.status().await?),
             ("/v1/bank", None) => Ok(json!(self.client.bank().await?)),
-            ("/v1/join", Some(body)) => self.join(body).await,
+            ("/v1/join", Some(body)) => Ok(self.join(body).await?),
             ("/v1/requests", Some(Value::Object(mut request))) => {
                 let device = self.joined_device().await?;
                 // A session lasts for one sale. A poster is paid through the mesh.
                 let is_sale = request.get("standing") != Some(&json!(true));
                 request.insert("ble".to_owned(), json!(is_sale && device.has_radio()));
-                device.api.call(path, Some(request.into())).await
+                device.api.relay(path, Some(request.into())).await
             }
-            (_, body) => self.joined_device().await?.api.call(path, body).await,
+            (_, body) => self.joined_device().await?.api.relay(path, body).await,
         }
     }
 

@@ -153,7 +153,7 @@ async function askBank(path, body, headers = {}) {
   if (body) Object.assign(request, { method: "POST", headers: { "content-type": "application/json", ...headers }, body: JSON.stringify(body) });
   const answer = await fetch(path, request);
   const said = await answer.json();
-  if (!answer.ok) throw Object.assign(new Error(said.detail), { status: answer.status, code: said.code });
+  if (!answer.ok) throw Object.assign(new Error(said.detail), { status: answer.status, code: said.code, params: said.params });
   return said;
 }
 
@@ -306,6 +306,6 @@ onmessage = async ({ data }) => {
     postMessage({ id: data.id, ...(await answer(data)) });
   } catch (error) {
     // Without a status the bank was not reached.
-    postMessage({ id: data.id, refused: { status: error.status ?? 0, detail: error.message, code: error.code } });
+    postMessage({ id: data.id, refused: { status: error.status ?? 0, detail: error.message, code: error.code, params: error.params } });
   }
 };

@@ -36,6 +36,11 @@ const TOKEN: &str = "token";
 pub struct Schemas(BTreeMap<String, RefOr<Schema>>);
 
 impl Schemas {
+    /// Returns the schema of this name.
+    pub fn get(&self, name: &str) -> Option<&RefOr<Schema>> {
+        self.0.get(name)
+    }
+
     /// Registers the schemas of `T` and its nested types, and returns a `$ref` to `T`.
     fn refer<T: ToSchema>(&mut self) -> RefOr<Schema> {
         let mut found = vec![(T::name().into_owned(), T::schema())];
@@ -354,6 +359,13 @@ impl<S: Clone + Send + Sync + 'static> Routes<S> {
             self.schemas.note(name, schema);
         }
         Self { router: self.router.merge(others.router), ..self }
+    }
+
+    /// Lets `amend` change each schema. Call it after the last merge.
+    #[must_use]
+    pub fn amend_schemas(mut self, amend: fn(&str, &mut RefOr<Schema>)) -> Self {
+        self.schemas.0.iter_mut().for_each(|(name, schema)| amend(name, schema));
+        self
     }
 
     /// Builds the router, adding an unauthenticated route that serves the OpenAPI document. `P` is

@@ -1,6 +1,7 @@
 //! The device API without a socket or token, for a program that embeds the daemon.
 
 use super::{ApiState, BODY_BYTES_MAX, Device, device_routes};
+use crate::bank::RelayedProblem;
 use axum::Router;
 use axum::body::{Body, to_bytes};
 use axum::http::{Request, header};
@@ -25,6 +26,14 @@ impl Embedded {
     /// # Errors
     /// As over HTTP.
     pub async fn call(&self, path: &str, body: Option<Value>) -> Result<Value, Problem> {
+        Ok(self.relay(path, body).await?)
+    }
+
+    /// Like [`Self::call`], but keeps the details of the bank's errors.
+    ///
+    /// # Errors
+    /// As over HTTP.
+    pub async fn relay(&self, path: &str, body: Option<Value>) -> Result<Value, RelayedProblem> {
         let request = match body {
             Some(body) => Request::post(path)
                 .header(header::CONTENT_TYPE, "application/json")

@@ -96,9 +96,12 @@ fn in_time(
 async fn part_in_time(body: &mut Fuse<BodyDataStream>) -> Result<Bytes, ApiError> {
     let Ok(part) = timeout(PART_TIME_MAX, part(body)).await else {
         let detail = "the request did not arrive in time: send it again";
-        return Err(ApiError::new(StatusCode::REQUEST_TIMEOUT, detail));
+        return Err(ApiError::new(StatusCode::REQUEST_TIMEOUT, detail).retryable("request-timeout"));
     };
-    part.map_err(|_| ApiError::input("the request body is incomplete: send the request again"))
+    part.map_err(|_| {
+        ApiError::input("the request body is incomplete: send the request again")
+            .retryable("incomplete-request")
+    })
 }
 
 /// The next [`SMALL_BYTES`] of a body, or what is left of it.

@@ -1,6 +1,7 @@
 //! HTTP and WebSocket client for a bank's public listener. The caller chooses how TCP connections
 //! are made, because a phone may have to route them around a Wi-Fi network without internet.
 
+use super::RelayedProblem;
 use axum::body::{Body, Bytes, to_bytes};
 use axum::http::{Request, StatusCode, Uri, header};
 use futures::future::BoxFuture;
@@ -98,11 +99,19 @@ impl BankClient {
     /// # Errors
     /// The bank's error, or [`UNREACHABLE`].
     pub async fn send<T: DeserializeOwned>(&self, request: BankRequest) -> Result<T, Problem> {
+        Ok(self.relay(request).await?)
+    }
+
+    pub(super) async fn relay<T: DeserializeOwned>(
+        &self,
+        request: BankRequest,
+    ) -> Result<T, RelayedProblem> {
         let BankRequest { path, mut headers, body } = request;
         headers.extend(body.as_ref().map(|_| ("content-type", "application/json".to_owned())));
         let body = body.map(|json| json.to_string().into_bytes());
         let response = self.send_bytes(&path, headers, body).await?;
-        serde_json::from_slice(&response).map_err(|_| self.unreachable("another server answered"))
+        serde_json::from_slice(&response)
+            .map_err(|_| self.unreachable("another server answered").into())
     }
 
     pub(super) async fn send_bytes(
@@ -110,7 +119,7 @@ impl BankClient {
         path: &str,
         headers: BTreeMap<&str, String>,
         body: Option<Vec<u8>>,
-    ) -> Result<Bytes, Problem> {
+    ) -> Result<Bytes, RelayedProblem> {
         let request = if body.is_some() { Request::post(path) } else { Request::get(path) }
             .header(header::HOST, self.origin.split_once("://").unwrap_or_default().1)
             .header(header::USER_AGENT, format!("hundi/{} ({SYSTEM})", env!("CARGO_PKG_VERSION")));
@@ -121,7 +130,7 @@ impl BankClient {
             return Ok(body);
         }
         // An error page from a proxy does not tell whether the bank executed the request.
-        Err(serde_json::from_slice(&body).unwrap_or_else(|_| self.unreachable(status)))
+        Err(serde_json::from_slice(&body).unwrap_or_else(|_| self.unreachable(status).into()))
     }
 
     async fn exchange(&self, request: Request<Body>) -> anyhow::Result<(StatusCode, Bytes)> {

@@ -1,6 +1,7 @@
 //! A device's stored relationship with its bank (`bank.json`), and the requests that change it.
 
 use super::BankClient;
+use super::RelayedProblem;
 use super::time_jumps::Setting;
 use crate::daemon::Clock;
 use crate::home::{Home, HomeError};
@@ -205,16 +206,16 @@ impl Membership {
     }
 
     /// Sends one of the wallet's online operations to the bank.
-    pub(super) async fn request(&self, route: &str, body: &Value) -> Result<Value, Problem> {
+    pub(super) async fn request(&self, route: &str, body: &Value) -> Result<Value, RelayedProblem> {
         let request = || online::request(route, body, |about| self.sign(about));
         let offset = self.stored().clock_ahead_ms;
-        let response = self.client.send(request()?).await;
+        let response = self.client.relay(request()?).await;
         // A signature looks expired if the owner has just changed the clock.
-        if matches!(response, Err(Problem { status: 401, .. }))
+        if response.as_ref().is_err_and(|it| it.problem.status == 401)
             && self.sync_clock().await.is_ok()
             && self.stored().clock_ahead_ms != offset
         {
-            return self.client.send(request()?).await;
+            return self.client.relay(request()?).await;
         }
         response
     }

@@ -103,6 +103,7 @@ async fn serve(args: &SandboxArgs, dir: PathBuf) -> Result<(), Failure> {
     let fixed = [
         ("public", args.people.to_string()),
         ("listen", "127.0.0.1:0".to_owned()),
+        ("customer_webhook_networks", "127.0.0.0/8, ::1".to_owned()),
         ("mdns", "false".to_owned()),
         ("profile", "demo".to_owned()),
     ];

@@ -16,6 +16,7 @@ use super::android::{
 use super::collector::{self, Collector};
 use super::compat::CompatApi;
 use super::export_columns::Column;
+use super::webhooks::Webhooks;
 use super::{BackOffice, Config, PublicListener};
 use crate::base::time_zone::Zone;
 use crate::keys::Access;
@@ -53,7 +54,7 @@ pub struct Key {
 }
 
 /// All supported settings.
-pub const KEYS: [Key; 44] = [
+pub const KEYS: [Key; 46] = [
     Key {
         name: "profile",
         allowed: "bank, or demo for a bank whose secrets are in files",
@@ -284,6 +285,20 @@ pub const KEYS: [Key; 44] = [
         },
     },
     Key {
+        name: "customer_webhook_networks",
+        allowed: "none, or networks as in 10.1.0.0/16",
+        set: |it, text| {
+            parse_list(text, parse_network).map(|value| it.webhooks.customer_networks = value)
+        },
+    },
+    Key {
+        name: "webhook_ca_file",
+        allowed: "none, or the path of a PEM file",
+        set: |it, text| {
+            (!text.is_empty()).then(|| it.webhooks.ca_file = (text != "none").then(|| text.into()))
+        },
+    },
+    Key {
         name: "mdns",
         allowed: "true or false",
         set: |it, text| text.parse().ok().map(|value| it.mdns = value),
@@ -422,6 +437,7 @@ pub struct Settings {
     android_app: Option<PathBuf>,
     integrity: IntegrityPolicy,
     penalty: Penalty,
+    webhooks: Webhooks,
     compat: Vec<(CompatApi, SocketAddr)>,
     back_office: BackOffice,
     mdns: bool,
@@ -457,6 +473,7 @@ impl Default for Settings {
             public_page: None,
             android_app: None,
             penalty: Penalty::default(),
+            webhooks: Webhooks::default(),
             integrity: IntegrityPolicy::default(),
             compat: Vec::new(),
             back_office: BackOffice::default(),
@@ -598,7 +615,11 @@ impl Settings {
     /// # Errors
     /// See [`ReleaseError`].
     pub fn options(&self) -> Result<Options, ReleaseError> {
-        Ok(Options { android: self.android()?, penalty: self.penalty })
+        Ok(Options {
+            android: self.android()?,
+            penalty: self.penalty,
+            webhooks: self.webhooks.clone(),
+        })
     }
 
     /// Builds the runtime configuration for the data directory `home`.

@@ -1,6 +1,7 @@
 //! The event feed for API clients and webhooks.
 
-use serde::{Deserialize, Serialize};
+use super::extended::Extended;
+use serde::{Deserialize, Serialize, Serializer};
 use utoipa::ToSchema;
 
 /// A notification that a resource has changed. It identifies the resource; fetch that for names and
@@ -30,6 +31,43 @@ pub struct Event {
     pub postings: Vec<Posting>,
 }
 
+/// An event as clients receive it. The link is not stored, so old events have it too.
+pub(crate) type LinkedEvent = Extended<Event, Link>;
+
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Link {
+    /// The path from which every recipient can `GET` the affected resource. Absent if `id` is empty.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    url: Option<String>,
+}
+
+impl Event {
+    /// Returns the form to serialise for clients, which has `url`.
+    pub fn linked(&self) -> impl Serialize {
+        Extended { base: self, extra: Link { url: self.url() } }
+    }
+
+    fn url(&self) -> Option<String> {
+        let Self { id, sequence, .. } = self;
+        let resource = match self.kind.split_once('.').filter(|_| !id.is_empty())? {
+            ("voucher", "again") => "redemption",
+            ("share" | "rule" | "voucher", _) => "payment",
+            ("limit" | "review", _) => "device",
+            ("digest", _) => "family/digest",
+            ("clearing" | "books", _) if id.len() != 32 => {
+                return Some(format!("/v1/transactions/{id}?sequence={sequence}"));
+            }
+            ("cash" | "clearing" | "books", _) => "transaction",
+            (resource, _) => resource,
+        };
+        Some(format!("/v1/{resource}s/{id}"))
+    }
+}
+
+fn serialize_linked<S: Serializer>(events: &[Event], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_seq(events.iter().map(Event::linked))
+}
+
 /// A debit or credit to a ledger account.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[schema(as = EventPosting)]
@@ -49,6 +87,8 @@ pub struct Posting {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Events {
     /// The events, oldest first.
+    #[serde(serialize_with = "serialize_linked")]
+    #[schema(value_type = Vec<LinkedEvent>)]
     pub events: Vec<Event>,
     /// The cursor to pass as `after` in the next request.
     pub next: String,

@@ -137,7 +137,7 @@ pub struct Webhook {
     /// The failure details, while deliveries are failing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failing: Option<WebhookFailure>,
-    /// The secret that signs deliveries. It is returned only once.
+    /// The secret that signs deliveries. It is returned only on creation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret: Option<String>,
 }

@@ -176,6 +176,8 @@ pub(crate) struct ApprovalResponse {
     pub(crate) role: Role,
     /// `pending`, `approved`, `declined`, `cancelled`, `expired` or `failed`.
     pub(crate) state: &'static str,
+    /// The same as `state`.
+    pub(crate) status: &'static str,
     pub(crate) supervisor: Party,
     pub(crate) spender: Party,
     pub(crate) payee: Party,

@@ -14,11 +14,11 @@ mod offline_submissions;
 mod request_id;
 mod statements;
 
+use super::extract::{ProblemBody, ensure_problem};
 use super::{dispatch, event_stream, pages, passkeys};
 use crate::bank::handle::AskBankError;
 use crate::base::bounds::{JSON_BYTES_MAX, SUBMIT_BYTES_MAX, SUBMIT_BYTES_MIN, SUBMIT_TIME_MAX};
 use crate::base::drain;
-use crate::dto;
 use crate::service::Service;
 use crate::service::error::Problem;
 use axum::Router;
@@ -102,7 +102,8 @@ pub(crate) fn router(shared: Arc<Service>) -> Router {
     let all = entries.merge(guarded).merge(logins).behind(|all| all.route_layer(in_flight_layer));
     all.merge(monitored)
         .merge(health)
-        .finish::<dto::Problem>("hundi admin API", API_DESCRIPTION)
+        .amend_schemas(super::statuses::describe)
+        .finish::<ProblemBody>("hundi admin API", API_DESCRIPTION)
         .merge(backoffice::routes())
         .merge(event_stream::routes(&shared, event_stream::ListenerKind::Admin))
         .fallback(|| async {
@@ -158,7 +159,8 @@ fn permit_count(number: usize) -> u32 {
 }
 
 /// Disables MIME sniffing and caching, unless the handler has set those headers itself.
-async fn add_security_headers(mut response: Response) -> Response {
+async fn add_security_headers(response: Response) -> Response {
+    let mut response = ensure_problem(response).await;
     for (name, value) in
         [(header::X_CONTENT_TYPE_OPTIONS, "nosniff"), (header::CACHE_CONTROL, "no-store")]
     {

@@ -2,11 +2,14 @@
 //! declares (commands), for both the admin API and the customer API.
 
 use super::extract::read_json_body;
+use super::statuses::Statuses;
 use crate::dto::change_requests::REASON_HEADER;
 use crate::dto::integrations::Key;
 use crate::service::command::{Call, Caller, Command, InputKind};
 use crate::service::current_customer::CurrentCustomer;
 use crate::service::error::Problem;
+use crate::service::idempotency::IdempotencyScope::Creation;
+use crate::service::idempotency::replay::{self, KeyedRequest};
 use crate::service::input::RawBody;
 use crate::service::payments::complaints;
 use crate::service::rbac::Principal;
@@ -17,7 +20,7 @@ use axum::extract::{DefaultBodyLimit, FromRequest, Path, Request};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use hundi_node::api::described::{File, Routes, Schemas};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use utoipa::openapi::Deprecated;
 
 /// Builds the routes of the admin API's endpoints. Authentication middleware must run first and add
@@ -39,7 +42,7 @@ pub(crate) fn route(request: &Request) -> crate::service::auth::api_keys::Route<
 }
 
 async fn run_admin_command(
-    command: &Command,
+    command: &'static Command,
     call: Call<Principal>,
     request: Request,
 ) -> Result<Vec<u8>, Problem> {
@@ -69,18 +72,61 @@ async fn run_admin_command(
         ),
         None => reason.or((is_auditable && is_sensitive).then(String::new)),
     };
-    let input = read_input(command.input, request).await?;
-    match reason {
-        Some(reason) => audit_log::execute_logged(command, call, input, reason).await,
-        None => command.execute(call, input).await,
+    let caller = match request.extensions().get::<Key>() {
+        Some(key) => format!("key:{}", key.id),
+        None => format!("staff:{}", call.by.login()),
+    };
+    let (keyed, input) = read_keyed_input(command, &caller, request).await?;
+    let keyed = keyed.filter(|_| !idempotency::has_reference(&input));
+    let input = keyed.and_then(|it| it.with_reference(command, &input)).unwrap_or(input);
+    let app = Arc::clone(&call.app);
+    let work = Box::pin(async move {
+        match reason {
+            Some(reason) => audit_log::execute_logged(command, call, input, reason).await,
+            None => command.execute(call, input).await,
+        }
+    });
+    match keyed {
+        Some(keyed) => replay::once(app, keyed, work).await,
+        None => work.await,
     }
 }
 
-async fn run_customer_command(
-    command: &Command<CurrentCustomer>,
+/// Runs a customer's request that creates an object, for which the idempotency key is optional.
+async fn run_creation(
+    command: &'static Command<CurrentCustomer>,
     call: Call<CurrentCustomer>,
     request: Request,
 ) -> Result<Vec<u8>, Problem> {
+    let (keyed, input) =
+        read_keyed_input(command, idempotency::customer_scope(&call.by), request).await?;
+    let Some(keyed) = keyed else { return command.execute(call, input).await };
+    let (app, account) = (Arc::clone(&call.app), call.by.accounts.first().map(|(it, _)| it.0));
+    let work = command.execute(Call { number: Some(keyed.id), ..call }, input);
+    replay::once(app, KeyedRequest { account, ..keyed }, Box::pin(work)).await
+}
+
+/// Reads the input, and identifies the request if it is a write with an idempotency key.
+async fn read_keyed_input<By: Caller>(
+    command: &Command<By>,
+    caller: &str,
+    request: Request,
+) -> Result<(Option<KeyedRequest>, Vec<u8>), Problem> {
+    let key = request.headers().get(idempotency::HEADER).filter(|_| command.is_change).cloned();
+    let uri = request.uri().clone();
+    let input = read_input(command.input, request).await?;
+    let keyed = key.map(|key| KeyedRequest::new(caller, uri.path(), key.as_bytes(), &input));
+    Ok((keyed.transpose()?, input))
+}
+
+async fn run_customer_command(
+    command: &'static Command<CurrentCustomer>,
+    call: Call<CurrentCustomer>,
+    request: Request,
+) -> Result<Vec<u8>, Problem> {
+    if command.idempotency == Some(Creation) {
+        return Box::pin(run_creation(command, call, request)).await;
+    }
     let key = request.headers().get(idempotency::HEADER).map(|key| key.as_bytes());
     let number = command.idempotency.map(|kind| kind.derive_id(key, &call.by)).transpose()?;
     let (call, input) = (Call { number, ..call }, read_input(command.input, request).await?);
@@ -107,19 +153,30 @@ where
         let describe = |operation, schemas: &mut Schemas| {
             let operation = (command.describe)(operation, schemas)
                 .deprecated((path != command.path).then_some(Deprecated::True));
-            if command.idempotency.is_some() { idempotency::describe(operation) } else { operation }
+            match command.idempotency.or(By::IDEMPOTENCY).filter(|_| command.is_change) {
+                Some(scope) => idempotency::describe(operation, scope != Creation),
+                None => operation,
+            }
         };
-        let app = Arc::clone(app);
+        let (app, statuses) = (Arc::clone(app), Arc::new(OnceLock::new()));
         all.tag(command.tag).told(
             command.is_change,
             &path,
             command.summary,
             describe,
             move |mut request, _| {
-                let app = Arc::clone(&app);
+                let (app, statuses, now) =
+                    (Arc::clone(&app), Arc::clone(&statuses), app.clock.now());
                 async move {
                     match authorise_call(command, app, &mut request).await {
-                        Ok(call) => respond(command, answer(command, call, request).await),
+                        Ok(call) => {
+                            let statuses = statuses.get_or_init(|| Statuses::of(command.describe));
+                            let done = answer(command, call, request).await;
+                            respond(
+                                command,
+                                done.and_then(|it| statuses.add(it, command.path, now)),
+                            )
+                        }
                         Err(error) => error,
                     }
                 }

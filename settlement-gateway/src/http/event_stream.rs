@@ -110,7 +110,7 @@ async fn stream_events(
     loop {
         let messages = tokio::select! {
             next = subscriber.next() => match next {
-                Ok(events) => events.iter().filter_map(|it| serde_json::to_string(it).ok()).map(Message::text).collect(),
+                Ok(events) => events.iter().filter_map(|it| serde_json::to_string(&it.linked()).ok()).map(Message::text).collect(),
                 Err(_) => return again,
             },
             _ = pings.tick() => vec![Message::Ping(Vec::new().into())],

@@ -1,9 +1,10 @@
 //! Connects the service to axum: extracts JSON bodies, and renders errors as problem+json.
 
+use crate::dto::extended::Extended;
 use crate::service::error::Problem;
 use crate::service::input::{Body, RawBody};
 use axum::Json;
-use axum::body::Bytes;
+use axum::body::{Bytes, to_bytes};
 use axum::extract::rejection::BytesRejection;
 use axum::extract::{FromRequest, Request};
 use axum::http::{HeaderValue, header};
@@ -11,43 +12,45 @@ use axum::response::{IntoResponse, Response};
 use hundi_node::api::guard;
 use hundi_node::api::object::Object;
 use serde::de::DeserializeOwned;
-use std::borrow::Cow;
 use std::time::Duration;
-use utoipa::openapi::schema::{ObjectBuilder, Type};
-use utoipa::openapi::{RefOr, Schema};
-use utoipa::{PartialSchema, ToSchema};
+use utoipa::ToSchema;
 
-#[derive(serde::Serialize)]
-pub(super) struct ProblemBody {
-    #[serde(flatten)]
-    problem: crate::dto::Problem,
+pub(super) type ProblemBody = Extended<crate::dto::Problem, ProblemExtensions>;
+
+#[derive(serde::Serialize, ToSchema)]
+pub(super) struct ProblemExtensions {
+    /// Whether to send the same request again, with the same `Idempotency-Key`, after any `Retry-After`.
+    retryable: bool,
+    /// Values from which a client can build its own message for `code`.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Object, required = false)]
     params: Option<Box<serde_json::Value>>,
 }
 
-// Not derived, which would turn the published object schema into an `allOf`.
-impl PartialSchema for ProblemBody {
-    fn schema() -> RefOr<Schema> {
-        let mut schema = crate::dto::Problem::schema();
-        if let RefOr::T(Schema::Object(object)) = &mut schema {
-            let params = ObjectBuilder::new().schema_type(Type::Object).description(Some(
-                "Values from which a client can build its own message for `code`.",
-            ));
-            object.properties.insert("params".to_owned(), params.into());
-        }
-        schema
-    }
-}
+const REJECTION_BYTES_MAX: usize = 4_096;
 
-impl ToSchema for ProblemBody {
-    fn name() -> Cow<'static, str> {
-        crate::dto::Problem::name()
+/// Converts the plain-text rejection of any axum extractor to a problem.
+pub(super) async fn ensure_problem(response: Response) -> Response {
+    let is_plain = |kind: &HeaderValue| kind.as_bytes().starts_with(b"text/plain");
+    let status = response.status();
+    if status.as_u16() < 400 || !response.headers().get(header::CONTENT_TYPE).is_none_or(is_plain) {
+        return response;
     }
+    let (mut head, body) = response.into_parts();
+    let text = to_bytes(body, REJECTION_BYTES_MAX).await.ok().filter(|it| !it.is_empty());
+    let cause = text.map_or_else(|| status.to_string(), |it| String::from_utf8_lossy(&it).into());
+    let detail = format!("{cause}: see /v1/openapi.json");
+    let (problem, body) = Problem::new(status, detail).into_response().into_parts();
+    head.headers.remove(header::CONTENT_LENGTH);
+    head.headers.extend(problem.headers);
+    Response::from_parts(head, body)
 }
 
 impl IntoResponse for Problem {
     fn into_response(self) -> Response {
-        let body = ProblemBody { problem: self.to_dto(), params: self.params };
+        let (base, retryable) = (self.to_response(), self.is_retryable());
+        let body =
+            ProblemBody { base, extra: ProblemExtensions { retryable, params: self.params } };
         let mut response = (self.status, Json(body)).into_response();
         let kind = HeaderValue::from_static("application/problem+json");
         response.headers_mut().insert(header::CONTENT_TYPE, kind);

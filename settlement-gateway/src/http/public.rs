@@ -164,7 +164,7 @@ async fn serve(State(public): PublicState, request: Request, next: Next) -> Resp
         if is_preflight {
             StatusCode::NO_CONTENT.into_response()
         } else {
-            admit(app, request, next).await
+            super::extract::ensure_problem(admit(app, request, next).await).await
         }
     };
     let mut response = guard::add_challenge(measured(&app.monitor, request, respond).await);

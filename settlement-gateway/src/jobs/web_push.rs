@@ -3,17 +3,18 @@
 //! prevents duplicates. Pending notifications are held only in memory: losing one is harmless,
 //! because the wallet shows all activity when opened.
 
+mod vapid;
+
 use crate::base::clock::Clock;
 use crate::dto::events::Event;
 use crate::service::error::Problem;
 use crate::service::events::family::{is_family_event, notices};
 use crate::service::events::feed::{self, EVENTS_MAX, EventFilter};
-use crate::service::events::push::{build_payload, encode_public_key, encryption_keys, signer};
-use crate::service::events::webhook_client;
+use crate::service::events::push::{build_payload, encryption_keys, signer};
+use crate::service::events::webhook_client::{self, Client};
 use crate::service::{Service, parse, secret};
 use crate::storage::db::Database;
 use crate::storage::db::push::{SENDER, SINGLETON_ID, Sender, WALLETS, Wallet};
-use data_encoding::BASE64URL_NOPAD;
 use hundi_journal::account::CustomerId;
 use hundi_ledger::id::AuthorId;
 use serde_json::{Value, json};
@@ -22,17 +23,12 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
-use ureq::Agent;
-use ureq::http::Uri;
-use web_push_native::p256::ecdsa::signature::Signer;
-use web_push_native::p256::ecdsa::{Signature, SigningKey};
+use vapid::Vapid;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Time to live of a notification in seconds. The push service holds it this long for an offline
 /// phone.
 const TTL_SECONDS: u64 = 86_400;
-/// Lifetime of a VAPID token in seconds: half the allowed maximum, to tolerate clock skew.
-const VAPID_SECONDS: u64 = 43_200;
 /// Retry delays in seconds. After the last retry fails, the wallet's queue is dropped.
 const RETRY_DELAYS: [u64; 3] = [5, 60, 600];
 /// Maximum number of queued notifications per wallet. The oldest are dropped first.
@@ -49,20 +45,24 @@ struct Queue {
     notes: VecDeque<Value>,
     failures: usize,
     next_try: Instant,
+    /// The end of the push service's `Retry-After`, which new notifications do not shorten.
+    not_before: Instant,
 }
 
 /// Outcome of posting a notification to a push service.
 enum PushOutcome {
     /// The notification was accepted or permanently rejected.
     Done,
-    Retry,
+    /// With the delay that the push service asked for, in seconds, or 0.
+    Retry(u64),
     /// The push subscription has ended, or the bank has blocked (frozen) the device.
     Gone,
 }
 
 struct Pusher {
     app: Arc<Service>,
-    agent: Agent,
+    client: Client,
+    vapid: Option<Arc<Vapid>>,
     /// Unsent notifications by device id. While a delivery task runs for a device, it owns the
     /// earlier notifications and only new ones collect here.
     waiting: BTreeMap<String, Queue>,
@@ -72,9 +72,9 @@ struct Pusher {
 
 /// Delivers push notifications until the gateway stops.
 pub(crate) async fn run(app: Arc<Service>) {
-    let agent = webhook_client::agent(app.state.config.programs.webhook_networks.clone());
+    let client = app.outbound.client(&app.outbound.customer_networks);
     let (waiting, busy, turns) = Default::default();
-    let mut pusher = Pusher { app, agent, waiting, busy, deliveries: turns };
+    let mut pusher = Pusher { app, client, vapid: None, waiting, busy, deliveries: turns };
     loop {
         let failed = |error: &Problem| tracing::debug!(?error, "push delivery will be retried");
         if !pusher.poll().await.inspect_err(failed).unwrap_or(false) {
@@ -90,11 +90,15 @@ impl Pusher {
         let Some(sender) = self.app.with_db(|db| SENDER.get(db, SINGLETON_ID)).await? else {
             return Ok(false);
         };
-        let (signer, more) = (signer(&sender)?, self.claim_page(sender).await);
+        let key = signer(&sender)?;
+        self.vapid.take_if(|it| it.key != key);
+        let new = || Arc::new(Vapid::new(key, self.app.public_url.clone()));
+        let vapid = Arc::clone(self.vapid.get_or_insert_with(new));
+        let more = self.claim_page(sender).await;
         let next_poll =
             Instant::now() + if matches!(more, Ok(true)) { Duration::ZERO } else { POLL_INTERVAL };
         loop {
-            self.start_deliveries(&signer);
+            self.start_deliveries(&vapid);
             let Ok(Some(ended)) = timeout_at(next_poll, self.deliveries.join_next()).await else {
                 sleep_until(next_poll).await;
                 return more.map(|_| true);
@@ -110,19 +114,18 @@ impl Pusher {
     }
 
     /// Starts delivery tasks for the queues that are due, longest-waiting first.
-    fn start_deliveries(&mut self, signer: &SigningKey) {
-        let due = self
-            .waiting
-            .iter()
-            .filter(|(author, it)| it.next_try <= Instant::now() && !self.busy.contains(*author));
+    fn start_deliveries(&mut self, vapid: &Arc<Vapid>) {
+        let due = self.waiting.iter().filter(|(author, it)| {
+            it.next_try.max(it.not_before) <= Instant::now() && !self.busy.contains(*author)
+        });
         let mut due: Vec<_> = due.map(|(author, it)| (it.next_try, author.clone())).collect();
         due.sort_unstable();
         for (_, author) in due.into_iter().take(CONCURRENCY_MAX - self.busy.len()) {
             let Some(queue) = self.waiting.remove(&author) else { continue };
             self.deliveries.spawn(queue.deliver(
                 Arc::clone(&self.app),
-                self.agent.clone(),
-                signer.clone(),
+                self.client.clone(),
+                Arc::clone(vapid),
             ));
             self.busy.insert(author);
         }
@@ -180,6 +183,7 @@ impl Pusher {
                 notes: VecDeque::new(),
                 failures: 0,
                 next_try: Instant::now(),
+                not_before: Instant::now(),
             };
             self.waiting.entry(wallet.author.clone()).or_insert_with(new).add(note);
         }
@@ -224,20 +228,21 @@ impl Queue {
     }
 
     /// Posts notifications in order until one fails. Returns the remaining queue.
-    async fn deliver(mut self, app: Arc<Service>, agent: Agent, signer: SigningKey) -> Self {
+    async fn deliver(mut self, app: Arc<Service>, client: Client, vapid: Arc<Vapid>) -> Self {
         while let Some(note) = self.notes.front() {
-            match post_one(&app, &agent, &signer, &self.wallet, note)
+            match post_one(&app, client.clone(), &vapid, &self.wallet, note)
                 .await
-                .unwrap_or(PushOutcome::Retry)
+                .unwrap_or(PushOutcome::Retry(0))
             {
-                PushOutcome::Retry if self.failures < RETRY_DELAYS.len() => {
+                PushOutcome::Retry(wait) if self.failures < RETRY_DELAYS.len() => {
+                    self.not_before = Instant::now() + Duration::from_secs(wait);
                     self.next_try =
                         Instant::now() + Duration::from_secs(RETRY_DELAYS[self.failures]);
                     self.failures += 1;
                     break;
                 }
                 PushOutcome::Done => (self.failures, _) = (0, self.notes.pop_front()),
-                PushOutcome::Retry | PushOutcome::Gone => {
+                PushOutcome::Retry(_) | PushOutcome::Gone => {
                     (self.failures, self.notes) = (0, VecDeque::new())
                 }
             }
@@ -248,8 +253,8 @@ impl Queue {
 
 async fn post_one(
     app: &Service,
-    agent: &Agent,
-    signer: &SigningKey,
+    client: Client,
+    vapid: &Vapid,
     wallet: &Wallet,
     note: &Value,
 ) -> Result<PushOutcome, Problem> {
@@ -266,54 +271,31 @@ async fn post_one(
     let mut text = json!({ "note": note, "language": wallet.at.language }).to_string().into_bytes();
     text.resize(text.len().next_multiple_of(PADDING_BYTES), b' ');
     let sealed = web_push_native::encrypt(text, &public, &auth).map_err(Problem::internal)?;
-    let request = agent
-        .post(&wallet.at.endpoint)
-        .header(
-            "authorization",
-            vapid(signer, &wallet.at.endpoint, app.public_url.as_deref(), Clock::system().now()),
-        )
-        .header("content-encoding", "aes128gcm")
-        .header("ttl", TTL_SECONDS)
-        .header("urgency", "high")
-        .content_type("application/octet-stream");
-    Ok(
-        match webhook_client::run_on_thread(move |_| {
-            request.send(&sealed).map(webhook_client::drain_response)
-        })
-        .await?
-        {
-            Ok(status) if matches!(status.as_u16(), 404 | 410) => {
-                let forget = move |db: &dyn Database| match WALLETS.get(db, &key.0)? == Some(wallet)
-                {
-                    true => WALLETS.forget(db, &key.0),
-                    false => Ok(()),
-                };
-                app.with_db(forget).await.map(|()| PushOutcome::Gone)?
-            }
-            Ok(status) if status.is_success() => PushOutcome::Done,
-            Ok(status) if status.is_client_error() && status != 429 => {
-                tracing::warn!(%status, "a push service rejected the request: check the system clock and public_url");
-                PushOutcome::Done
-            }
-            _ => PushOutcome::Retry,
-        },
-    )
-}
-
-/// Builds the VAPID authorisation header (RFC 8292) that identifies the bank to a push service.
-/// `contact` is the bank's contact URL.
-fn vapid(signer: &SigningKey, endpoint: &str, contact: Option<&str>, now: u64) -> String {
-    let uri = endpoint.parse::<Uri>().unwrap_or_default();
-    let origin =
-        uri.scheme_str().zip(uri.authority()).map(|(scheme, host)| format!("{scheme}://{host}"));
-    let claims = json!({ "aud": origin, "exp": now + VAPID_SECONDS, "sub": contact });
-    let signed = [json!({ "typ": "JWT", "alg": "ES256" }), claims]
-        .map(|it| BASE64URL_NOPAD.encode(it.to_string().as_bytes()))
-        .join(".");
-    let signature: Signature = signer.sign(signed.as_bytes());
-    format!(
-        "vapid t={signed}.{}, k={}",
-        BASE64URL_NOPAD.encode(&signature.to_bytes()),
-        encode_public_key(signer)
-    )
+    let (url, ttl) = (wallet.at.endpoint.clone(), TTL_SECONDS.to_string());
+    let token = vapid.header(&url, Clock::system().now());
+    let reply = webhook_client::run_on_thread(move |_| {
+        let headers = [
+            ("authorization", &*token),
+            ("content-encoding", "aes128gcm"),
+            ("content-type", "application/octet-stream"),
+            ("ttl", &ttl),
+            ("urgency", "high"),
+        ];
+        client.post(&url, &headers, &sealed)
+    });
+    Ok(match reply.await? {
+        Ok((status, _)) if matches!(status.as_u16(), 404 | 410) => {
+            let forget = move |db: &dyn Database| match WALLETS.get(db, &key.0)? == Some(wallet) {
+                true => WALLETS.forget(db, &key.0),
+                false => Ok(()),
+            };
+            app.with_db(forget).await.map(|()| PushOutcome::Gone)?
+        }
+        Ok((status, _)) if status.is_success() => PushOutcome::Done,
+        Ok((status, _)) if status.is_client_error() && status != 429 => {
+            tracing::warn!(%status, "a push service rejected the request: check the system clock and public_url");
+            PushOutcome::Done
+        }
+        reply => PushOutcome::Retry(reply.map_or(0, |(_, wait)| wait)),
+    })
 }

@@ -10,7 +10,7 @@ use crate::dto::integrations::WebhookFailure;
 use crate::service::error::Problem;
 use crate::service::events::feed::cursor::{Cursor, StartPosition};
 use crate::service::events::feed::{self, EVENTS_MAX, EventFilter, RESTORED, ids};
-use crate::service::events::webhook_client;
+use crate::service::events::webhook_client::{self, RETRY_AFTER_MAX};
 use crate::service::{Service, parse, secret};
 use crate::storage::db::holders;
 use crate::storage::db::integrations::{StoredWebhook, WEBHOOKS};
@@ -28,7 +28,7 @@ const LEASE_SECONDS: u64 = 30;
 /// Maximum number of concurrent deliveries. Each uses a thread; a failing webhook frees its slot.
 const CONCURRENCY_MAX: usize = 500;
 /// Retry delays in seconds. The last one repeats.
-const RETRY_DELAYS: [u64; 9] = [5, 30, 120, 600, 1_800, 3_600, 7_200, 14_400, 21_600];
+const RETRY_DELAYS: [u64; 9] = [5, 30, 120, 600, 1_800, 3_600, 7_200, 14_400, RETRY_AFTER_MAX];
 /// Seconds of continuous failure after which a webhook is parked (no longer retried).
 const PARKED_AFTER: u64 = 3 * 86_400;
 
@@ -137,7 +137,7 @@ fn next_retry_state(
         since,
         tries: tries + 1,
         problem: refused.problem,
-        next_try: should_retry.then_some(now + pause),
+        next_try: should_retry.then_some(now + pause.max(refused.retry_after)),
     }
 }
 
@@ -168,8 +168,8 @@ async fn deliver(app: &Service, id: RowId) -> Result<bool, Problem> {
         };
         events.retain(|it| types.is_empty() || is_wanted(it));
         let events = ids::identify(app, events).await?;
-        let networks = app.state.config.programs.webhook_networks.clone();
-        let posted = webhook_client::deliver_batch(leased.hook.clone(), events, networks).await?;
+        let client = app.outbound.client(app.outbound.networks(&leased.who));
+        let posted = webhook_client::deliver_batch(leased.hook.clone(), events, client).await?;
         held = StoredWebhook { lease: None, ..leased.clone() };
         if let Some(after) = posted.is_complete.then(|| part.next.to_string()).or(posted.last) {
             (held.hook.after, held.hook.failing) = (after, None);
@@ -218,7 +218,11 @@ mod tests {
 
     #[test]
     fn pauses_grow_for_three_days_and_then_it_is_parked() {
-        let down = |is_gone| webhook_client::DeliveryError { problem: "down".to_owned(), is_gone };
+        let down = |is_gone| webhook_client::DeliveryError {
+            problem: "down".to_owned(),
+            is_gone,
+            retry_after: 0,
+        };
         let (mut failing, mut times) = (next_retry_state(None, down(false), 0), vec![0]);
         while let Some(now) = failing.next_try {
             times.push(now);

@@ -128,7 +128,7 @@ pub(crate) fn outcome(done: &Result<Vec<u8>, Problem>) -> (State, Value, Option<
         Err(problem) => {
             // After a server error, the change may or may not have been applied.
             let state = if problem.is_server_error() { State::Unclear } else { State::Refused };
-            (state, serde_json::to_value(problem.to_dto()).unwrap_or_default(), None)
+            (state, serde_json::to_value(problem.to_response()).unwrap_or_default(), None)
         }
     }
 }

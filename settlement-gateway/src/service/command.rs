@@ -28,6 +28,8 @@ pub(crate) trait Caller: Clone + Send + Sync + 'static {
     type Role: Copy + Send + Sync;
     /// The default role required for read-only commands.
     const READER: Self::Role;
+    /// The idempotency of writes that declare none.
+    const IDEMPOTENCY: Option<IdempotencyScope> = None;
 
     /// Checks that the caller is authorised to invoke `command` directly.
     fn authorise(&self, command: &Command<Self>) -> Result<(), Problem>;
@@ -91,7 +93,7 @@ pub(crate) struct Command<By: Caller = Principal> {
     pub(crate) role: By::Role,
     /// Whether the command modifies state. Staff normally submit these as change requests.
     pub(crate) is_change: bool,
-    /// The idempotency key's namespace, if the command requires an `Idempotency-Key` header.
+    /// The idempotency key's namespace, if the command takes an `Idempotency-Key` header.
     pub(crate) idempotency: Option<IdempotencyScope>,
     /// Whether this is a customer's payment attempt. Declines are recorded for support staff.
     pub(crate) is_payment: bool,
@@ -281,6 +283,11 @@ impl<By: Caller> Command<By> {
         Self { role, is_change: true, ..self }
     }
 
+    /// Deduplicates a customer's requests by `Idempotency-Key`. The admin API does so for all writes.
+    pub(super) fn idempotent(self, kind: IdempotencyScope) -> Self {
+        Self { idempotency: Some(kind), ..self }
+    }
+
     /// Makes the JSON body optional and replaces the OpenAPI description to match.
     pub(super) fn optional_body(self, told: DescribeFn) -> Self {
         Self { input: InputKind::OptionalJson, describe: told, ..self }
@@ -300,11 +307,6 @@ impl<By: Caller> Command<By> {
 }
 
 impl Command<CurrentCustomer> {
-    /// Deduplicates requests by `Idempotency-Key`.
-    pub(super) fn idempotent(self, kind: IdempotencyScope) -> Self {
-        Self { idempotency: Some(kind), ..self }
-    }
-
     /// Marks the command as a payment attempt, so that declines are recorded for support staff.
     pub(super) fn payment_attempt(self) -> Self {
         Self { is_payment: true, ..self }

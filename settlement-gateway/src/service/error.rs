@@ -18,7 +18,8 @@ use hundi_node::money::in_major_units;
 use serde_json::Value;
 use std::time::Duration;
 
-/// An API error with an HTTP status, a message and an optional machine-readable code.
+/// An API error with an HTTP status, a message and a machine-readable code, which defaults to
+/// one for its status.
 #[derive(Debug)]
 pub(crate) struct Problem {
     pub(crate) status: StatusCode,
@@ -147,7 +148,33 @@ impl Problem {
 }
 
 impl Problem {
-    /// Builds the problem+json response body.
+    /// Builds the problem+json response body, which always has a code.
+    pub(crate) fn to_response(&self) -> dto::Problem {
+        let code = self.code.unwrap_or(match self.status.as_u16() {
+            401 => "unauthenticated",
+            403 => "forbidden",
+            404 => "not-found",
+            405 => "method-not-allowed",
+            408 => "request-timeout",
+            409 => "conflict",
+            413 => "request-too-large",
+            415 => "unsupported-media-type",
+            429 => "too-many",
+            503 => "service-unavailable",
+            500.. => "internal-error",
+            _ => "invalid-request",
+        });
+        dto::Problem { code: Some(code.to_owned()), ..self.to_dto() }
+    }
+
+    /// Returns whether the same request may succeed later without anything changing on the client.
+    pub(crate) fn is_retryable(&self) -> bool {
+        matches!(self.status.as_u16(), 408 | 429 | 500..)
+            || self.retry_after.is_some()
+            || matches!(self.code, Some("stopped" | "bank-stopped"))
+    }
+
+    /// Like [`Self::to_response`], without the default code.
     pub(crate) fn to_dto(&self) -> dto::Problem {
         dto::Problem {
             kind: "about:blank".to_owned(),
@@ -177,6 +204,7 @@ impl From<StoreError> for Problem {
             StoreError::Away { .. } => Self::unavailable("the bank's journal is unavailable"),
             StoreError::Refused { .. } => {
                 Self::unavailable("the bank's storage rejected the operation: try again later")
+                    .with_code("storage-unavailable")
             }
             StoreError::NoTables { .. } => {
                 internal("the bank's database schema is out of date: run `hundi-gateway migrate`")
@@ -190,6 +218,7 @@ impl From<AmountError> for Problem {
     fn from(_: AmountError) -> Self {
         // The currency is unknown here, so the message cannot state the maximum.
         Self::input("this amount exceeds the supported maximum: use a smaller amount")
+            .with_code("amount-too-large")
     }
 }
 
@@ -211,7 +240,16 @@ impl From<AskBankError> for Problem {
 impl From<HandleError> for Problem {
     fn from(error: HandleError) -> Self {
         let advised = |advice: &str| format!("{error}: {advice}");
-        match &error {
+        let code = match &error {
+            HandleError::Stopped => Some("stopped"),
+            HandleError::UnknownCustomer(_) => Some("no-account"),
+            HandleError::UnknownAuthor(_) => Some("no-device"),
+            HandleError::Operate(OperateError::Funds(_))
+            | HandleError::IssueGrant(IssueGrantError::Funds) => Some("funds"),
+            HandleError::Operate(OperateError::Reference) => Some("reference-used"),
+            _ => None,
+        };
+        let problem = match &error {
             HandleError::Stopped => Self::conflict(advised(
                 "nothing was changed. Run `rebuild` to update a stale copy; use `resume` only if no newer copy ever ran",
             )),
@@ -286,7 +324,8 @@ HandleError::Unsupported => Self::internal(error),
 HandleError::Hold(_) | HandleError::Operate(_) | HandleError::CloseCase(_) | HandleError::Clearing(_) => {
                 Self::conflict(error)
             }
-        }
+        };
+        Self { code: problem.code.or(code), ..problem }
     }
 }
 

@@ -1,7 +1,13 @@
 //! Idempotency keys: derives a stable operation ID from the `Idempotency-Key` header.
 
+pub(crate) mod replay;
+
+use super::command::{Command, InputKind};
 use super::current_customer::Customer;
 use super::error::Problem;
+use crate::base::payment_id::PaymentId;
+use replay::KeyedRequest;
+use serde_json::Value;
 use utoipa::openapi::path::{OperationBuilder, ParameterBuilder, ParameterIn};
 use utoipa::openapi::schema::{ObjectBuilder, Type};
 use utoipa::openapi::{RefOr, Required, Schema};
@@ -11,7 +17,7 @@ pub(crate) const HEADER: &str = "Idempotency-Key";
 const BYTES_MAX: usize = 255;
 
 /// The kind of operation that an idempotency key identifies. Each kind is a separate namespace.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum IdempotencyScope {
     Alias,
     /// Creates an object without moving money. The key is optional, and scoped to the route.
@@ -26,6 +32,10 @@ impl IdempotencyScope {
     /// Validates the idempotency key and derives the operation ID from it. Keys are scoped to the
     /// customer, across all their accounts, so different customers cannot collide.
     pub(crate) fn derive_id(self, key: Option<&[u8]>, who: &Customer) -> Result<[u8; 16], Problem> {
+        self.hash(customer_scope(who), key)
+    }
+
+    fn hash(self, scope: &str, key: Option<&[u8]>) -> Result<[u8; 16], Problem> {
         let key = key.map(<[u8]>::trim_ascii).filter(|key| (1..=BYTES_MAX).contains(&key.len()));
         let key = key.ok_or_else(|| {
             let detail = format!(
@@ -42,21 +52,54 @@ impl IdempotencyScope {
             IdempotencyScope::Request => "hundi 2026 request for money",
             IdempotencyScope::Voucher => "hundi 2026 voucher",
         });
-        // Hash the customer's ID without its prefix. The prefix changes from `account:` to
-        // `holder:` when a customer gains a password login, and a retry after that must still get
-        // the same operation ID.
-        let number = who.key.split_once(':').map_or(&*who.key, |(_, number)| number);
-        let hash = hasher.update(number.as_bytes()).update(key).finalize();
+        let hash = hasher.update(scope.as_bytes()).update(key).finalize();
         Ok(std::array::from_fn(|at| hash.as_bytes()[at]))
     }
 }
 
+/// Returns the customer's ID without its prefix. The prefix changes from `account:` to `holder:`
+/// when a customer gains a password login, and a retry after that must still get the same ID.
+pub(crate) fn customer_scope(who: &Customer) -> &str {
+    who.key.split_once(':').map_or(&*who.key, |(_, number)| number)
+}
+
+/// Whether an admin request has its own `reference`, which takes precedence over the header.
+pub(crate) fn has_reference(body: &[u8]) -> bool {
+    serde_json::from_slice(body).is_ok_and(|json: Value| !json["reference"].is_null())
+}
+
+impl KeyedRequest {
+    /// Identifies a request by its caller, path and key. The layout of a JSON body does not matter.
+    pub(crate) fn new(caller: &str, path: &str, key: &[u8], body: &[u8]) -> Result<Self, Problem> {
+        let id = IdempotencyScope::Creation.hash(&format!("{caller}\n{path}\n"), Some(key))?;
+        let canonical = serde_json::from_slice(body).map(|mut json: Value| {
+            json.sort_all_objects();
+            json.to_string().into_bytes()
+        });
+        let mut hasher = blake3::Hasher::new_derive_key("hundi 2026 request fingerprint");
+        let hash = hasher.update(&id).update(canonical.as_deref().unwrap_or(body)).finalize();
+        Ok(Self { id, fingerprint: std::array::from_fn(|at| hash.as_bytes()[at]), account: None })
+    }
+
+    /// Returns the body with a `reference` derived from this request, if the command takes one.
+    /// The journal then deduplicates it for good, also after a restore.
+    pub(crate) fn with_reference(&self, command: &Command, body: &[u8]) -> Option<Vec<u8>> {
+        let mut json: Value = serde_json::from_slice(body).ok()?;
+        json.as_object_mut()?
+            .insert("reference".to_owned(), PaymentId(self.fingerprint).to_string().into());
+        let is_valid = command.input == InputKind::Json && command.accepts_body(body);
+        Some(json.to_string().into_bytes()).filter(|it| is_valid && command.accepts_body(it))
+    }
+}
+
 /// Adds the `Idempotency-Key` header to an OpenAPI operation.
-pub(crate) fn describe(operation: OperationBuilder) -> OperationBuilder {
+pub(crate) fn describe(operation: OperationBuilder, is_required: bool) -> OperationBuilder {
     let text = ObjectBuilder::new().schema_type(Type::String);
     let text: RefOr<Schema> = text.min_length(Some(1)).max_length(Some(BYTES_MAX)).into();
     let header = ParameterBuilder::new().name(HEADER).parameter_in(ParameterIn::Header);
-    let header = header.required(Required::True).schema(Some(text));
+    let header = header
+        .required(if is_required { Required::True } else { Required::False })
+        .schema(Some(text));
     operation.parameter(
         header.description(Some("A request retried with the same key is executed only once.")),
     )

@@ -3,6 +3,7 @@
 use super::Service;
 use super::command::{Caller, Command};
 use super::error::Problem;
+use super::idempotency::IdempotencyScope;
 use crate::dto::staff::Role;
 use crate::storage::db::staff::Member;
 use hundi_ledger::money::Currency;
@@ -56,6 +57,7 @@ impl Principal {
 impl Caller for Principal {
     type Role = Role;
     const READER: Role = Role::Auditor;
+    const IDEMPOTENCY: Option<IdempotencyScope> = Some(IdempotencyScope::Creation);
 
     fn acts_for_staff(&self) -> bool {
         !self.login().is_empty()

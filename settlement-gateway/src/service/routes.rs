@@ -11,7 +11,7 @@ use super::customers::{
     accounts, corrections, details, devices, eligibility, guardians, invitations, kyc_onboarding,
     merge, profile, search,
 };
-use super::events::{feed, webhooks};
+use super::events::{feed, subjects, webhooks};
 use super::mandates;
 use super::offline::{
     clearing, double_spends, exposure, grants, imports, integrity, limits, settlement_status,
@@ -64,7 +64,7 @@ pub(crate) static ADMIN_COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
                 villages::commands(),
             ],
         ),
-        ("Payments", vec![complaints::commands(), list::commands()]),
+        ("Payments", vec![complaints::commands(), list::commands(), requests::admin_commands()]),
         ("Payments", vec![holds::commands(), kill_switches::commands()]),
         ("Payments", vec![detail::commands(), detail::admin_commands(), refunds::admin_commands()]),
         ("Orders", vec![orders::admin_commands()]),
@@ -87,7 +87,7 @@ pub(crate) static ADMIN_COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
             "Reports",
             vec![auditor_workbook::commands(), journal::commands(), reconciliation::commands()],
         ),
-        ("Events", vec![feed::commands(), webhooks::commands(Reviewer)]),
+        ("Events", vec![feed::commands(), subjects::commands(), webhooks::commands(Reviewer)]),
         (
             "System",
             vec![
@@ -137,7 +137,14 @@ pub(crate) static CUSTOMER_COMMANDS: LazyLock<Vec<Command<CurrentCustomer>>> =
             ("Orders", vec![orders::commands()]),
             ("Vouchers", vec![customer_issued::commands()]),
             ("Reports", vec![consents::commands(), views::commands()]),
-            ("Events", vec![feed::commands(), webhooks::commands(AccessLevel::OwnerOrApiKey)]),
+            (
+                "Events",
+                vec![
+                    feed::commands(),
+                    subjects::commands(),
+                    webhooks::commands(AccessLevel::OwnerOrApiKey),
+                ],
+            ),
         ])
     });
 

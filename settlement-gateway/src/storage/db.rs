@@ -16,6 +16,7 @@ pub mod conformance;
 pub(crate) mod consents;
 mod copying;
 pub(crate) mod customer_details;
+pub(crate) mod deadlines;
 pub(crate) mod delegate_keys;
 pub(crate) mod devices;
 pub(crate) mod erase;

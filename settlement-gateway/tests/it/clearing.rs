@@ -114,6 +114,7 @@ fn customers_of_one_bank_pay_those_of_another() {
     assert_eq!(held(), (2_000, 0));
     for api in [&here, &there] {
         audited(api);
+        crate::conventions::feed::fetch_all(api);
         let books = api.read("/v1/books")["currencies"]["INR"].clone();
         let owed = ["due_to", "due_from"].map(|kind| books["accounts"][kind].as_i64());
         assert!(owed.into_iter().flatten().all(|owed| owed == 0), "{books}");

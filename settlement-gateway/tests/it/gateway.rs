@@ -93,7 +93,10 @@ impl Running {
         earlier: Option<&str>,
         clock: Clock,
     ) -> (Self, Api) {
-        Self::start_public(home, desk, earlier, clock, Options::default()).await
+        // Customers share the bank's test receivers.
+        let mut options = Options::default();
+        options.webhooks.customer_networks.clone_from(&desk.programs.webhook_networks);
+        Self::start_public(home, desk, earlier, clock, options).await
     }
 
     /// Like `start_for_people`, with settings for the Android app.
@@ -108,7 +111,7 @@ impl Running {
         Self::start_public(home, BackOffice::default(), None, Clock::movable(), options).await
     }
 
-    async fn start_public(
+    pub async fn start_public(
         home: &Home,
         desk: BackOffice,
         earlier: Option<&str>,

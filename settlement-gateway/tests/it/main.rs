@@ -13,6 +13,7 @@ mod clock;
 mod command_line;
 mod contacts;
 mod containers;
+mod conventions;
 mod counter;
 mod crowd;
 mod deeds;

@@ -1,6 +1,7 @@
 //! Keys for programs, their limits, and webhooks.
 
 mod ids;
+mod webhooks;
 
 use crate::client::Api;
 use crate::counter::customer;

@@ -70,6 +70,7 @@ async fn of_two_who_hand_in_at_once_one_is_paid_and_both_are_told() {
             shown["vouchers"][0]["redeemed"]["name"],
             shown["vouchers"][0]["again"][0]["name"]
         );
+        crate::conventions::feed::fetch_all(bank);
         assert_eq!(
             all(bank, "0", 500).iter().filter(|it| it["type"] == "voucher.again").count(),
             8

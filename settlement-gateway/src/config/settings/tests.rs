@@ -23,7 +23,7 @@ fn the_example_names_every_key_with_what_holds_without_it() {
     for key in KEYS {
         let other = match key.name {
             "listen" | "api" | "monitoring" | "public" | "reach" | "peers" => "127.0.0.1:9",
-            "webhook_networks" => "10.1.0.0/16, 10.2.0.1",
+            "webhook_networks" | "customer_webhook_networks" => "10.1.0.0/16, 10.2.0.1",
             "posting_columns" => "date,amount",
             "limit_tiers" => "0.5:900, 1:50",
             "public_url" | "backoffice_url" | "origins" => "https://pay.example.org",

@@ -75,7 +75,8 @@ pub(super) fn router(public: &Arc<PublicListener>) -> Router<Arc<PublicListener>
         crate::http::middleware::reject_if_store_stalled,
     );
     let all = open.behind(|all| all.route_layer(stall_guard)).merge(guarded);
-    all.finish::<ProblemBody>("hundi customer API", API_DESCRIPTION)
+    all.amend_schemas(crate::http::statuses::describe)
+        .finish::<ProblemBody>("hundi customer API", API_DESCRIPTION)
         .merge(pages::routes("/counter", &pages::CUSTOMER_PORTAL))
 }
 

@@ -239,7 +239,7 @@ fn add_up(requests: impl Iterator<Item = CountedAmount>) -> u64 {
 
 /// Serialises the reason for approval as problem+json, to store as the pending request's response.
 fn problem_json(detail: &str) -> String {
-    serde_json::to_string(&Problem::conflict(detail).to_dto()).unwrap_or_default()
+    serde_json::to_string(&Problem::conflict(detail).to_response()).unwrap_or_default()
 }
 
 const DAILY_TOTAL_EXCEEDED: &str = "together with this staff member's earlier changes to the account today, this exceeds the approval threshold";

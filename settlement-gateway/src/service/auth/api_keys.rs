@@ -6,6 +6,7 @@ use crate::dto::integrations::{AddKey, Key, Keys, RotateKey};
 use crate::service::command::{Call, Caller, Command, act, change, read};
 use crate::service::current_customer::Customer;
 use crate::service::error::Problem;
+use crate::service::idempotency::IdempotencyScope;
 use crate::service::safety::recovery_records::{self, Fact};
 use crate::service::{Service, parse, random, secret, validate};
 use crate::storage::db::Database;
@@ -18,8 +19,9 @@ use hundi_journal::account::CustomerId;
 pub(crate) fn commands<By: Caller>(role: By::Role) -> Vec<Command<By>> {
     vec![
         read("/v1/keys", "List API keys", list).requires_role(role),
-        change(role, "/v1/keys", "Create an API key", add),
-        change(role, "/v1/keys/{id}/rotate", "Rotate an API key's secret", rotate),
+        change(role, "/v1/keys", "Create an API key", add).idempotent(IdempotencyScope::Creation),
+        change(role, "/v1/keys/{id}/rotate", "Rotate an API key's secret", rotate)
+            .idempotent(IdempotencyScope::Creation),
         act(role, "/v1/keys/{id}/end", "Revoke an API key", revoke),
     ]
 }

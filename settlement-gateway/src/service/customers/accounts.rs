@@ -1,25 +1,45 @@
 //! Account balances and payment history in the customer API.
 
+use crate::dto::extended::Extended;
 use crate::service::Service;
 use crate::service::account_ref;
 use crate::service::command::{find, read};
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
+use crate::service::input::Body;
 use crate::service::payments::list::{PaymentFilter, list_for_owner};
 use crate::service::policy::via::{self, LabelledPayments};
 use crate::storage::journal::AccountRow;
 use hundi_api::counter::{Account, Accounts};
 use hundi_journal::account::CustomerId;
+use hundi_node::api::described::describe_operation;
+use serde::Serialize;
+use utoipa::ToSchema;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
         read("/v1/accounts", "List your accounts with online and offline balances", list),
+        read("/v1/accounts/{id}", "Get an account", show)
+            .described_by(describe_operation::<(), Body<Account>>),
         find("/v1/accounts/{id}/payments", "List an account's payments", payments),
     ]
 }
 
 async fn list(Call { app, by: me, .. }: Call) -> Result<Accounts, Problem> {
     Ok(Accounts { accounts: render(&app, me.accounts.clone()).await? })
+}
+
+#[derive(Serialize, ToSchema)]
+struct Status {
+    status: &'static str,
+}
+
+async fn show(Call { app, by: me, at, .. }: Call) -> Result<Extended<Account, Status>, Problem> {
+    let closed = me.closed.iter().find(|(it, _)| account_ref::names(&at, *it));
+    let account = closed.map_or_else(|| me.account(Some(&at)), Ok)?.clone();
+    let base = render(&app, vec![account]).await?.pop();
+    let base = base.ok_or_else(|| Problem::internal("the account was not rendered"))?;
+    Ok(Extended { base, extra: Status { status: closed.map_or("open", |_| "closed") } })
 }
 
 async fn payments(

@@ -11,6 +11,7 @@ pub(crate) mod live;
 mod sequence;
 
 use crate::base::bounds::DB_PAGE_ROWS;
+use crate::base::payment_id::PaymentId;
 use crate::dto::events::{Event, Events};
 use crate::service::command::{Call, Caller, Command, find};
 use crate::service::error::Problem;
@@ -44,13 +45,14 @@ pub(crate) const RESTORED: &str = "books.restored";
 
 /// All event types that a webhook can subscribe to.
 #[rustfmt::skip]
-pub(crate) const TYPES: [&str; 72] = [
+pub(crate) const TYPES: &[&str] = &[
     "payment.settled", "payment.rejected", "payment.contested", "payment.provisional", "payment.returned",
     "payment.held", "payment.released", "payment.declined", "payment.withdrawn", "payment.expired",
     "refund.settled", "refund.rejected", "refund.contested", "refund.provisional", "refund.returned",
     "request.created", "request.paid", "request.declined", "request.withdrawn", "share.held", "rule.applied",
     "order.created", "order.processing", "order.authorized", "order.paid", "order.payment_failed",
     "order.cancelled", "order.expired", "order.refunded",
+    "request.expired", "voucher.expired", "delegation.expired", "minor.expired",
     "cash.in", "cash.out", "cash.corrected", "account.opened", "device.added", "device.frozen",
     "limit.granted", "limit.released", "review.opened", "review.closed", "clearing.taken", "clearing.paid",
     "delegation.invited", "delegation.accepted", "delegation.declined", "delegation.suspended", "delegation.resumed",
@@ -181,6 +183,30 @@ pub(crate) async fn resolve_cursor(app: &Service, after: StartPosition) -> Resul
     let found = app.with_journal(move |journal| after.resolve(journal, head)).await?.ok();
     let detail = "unknown cursor: use an event's `cursor`, 0 or now";
     found.ok_or_else(|| Problem::input(detail).with_code("cursor"))
+}
+
+/// Finds the event with this ID that moved money, with its postings. Only references are indexed:
+/// other IDs need the event's sequence number.
+pub(super) async fn find_posting(
+    app: &Service,
+    id: String,
+    sequence: Option<u64>,
+) -> Result<Option<Event>, Problem> {
+    let books = JournalSnapshot::capture(app).await?;
+    app.with_journal(move |journal| {
+        let found = match (id.parse(), sequence.map(|it| it / cursor::SEQUENCES_PER_EVENT)) {
+            (_, Some(number)) if (1..=books.past.last()).contains(&number) => {
+                journal.event(number)?
+            }
+            (Ok(PaymentId(id)), None) => {
+                books.past.about(&books.network, &Topic::Operation(id), u64::MAX, 1).pop()
+            }
+            _ => None,
+        };
+        let event = found.and_then(|it| books.feed_event(&it, true));
+        journal.sound().map(|()| event.filter(|it| it.id.eq_ignore_ascii_case(&id)))
+    })
+    .await
 }
 
 /// Reads up to `limit` matching events that follow the position `after`.

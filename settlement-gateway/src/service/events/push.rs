@@ -65,7 +65,7 @@ pub(crate) async fn update_subscription(
 ) -> Result<PushStatus, Problem> {
     if let SubscriptionAction::Subscribe(at) = &action {
         let refused = |why| Problem::input(why).with_code("push");
-        webhook_client::validate_url(&at.endpoint, &app.state.config.programs.webhook_networks)
+        webhook_client::validate_url(&at.endpoint, &app.outbound.customer_networks)
             .map_err(refused)?;
         if encryption_keys(at).is_none() || at.language.len() > LANGUAGE_BYTES_MAX {
             return Err(refused("invalid push subscription: turn notifications off and on again"));

@@ -4,22 +4,29 @@
 //! connecting, and uses no redirects or proxies.
 
 use crate::base::clock::Clock;
+use crate::config::webhooks::Webhooks;
 use crate::dto::events::Event;
 use crate::dto::integrations::Webhook;
 use crate::service::error::Problem;
 use ipnet::IpNet;
+use jiff::fmt::rfc2822::DateTimeParser;
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
+use tokio_rustls::rustls;
 use ureq::config::Config;
-use ureq::http::{Response, StatusCode, Uri};
+use ureq::http::{StatusCode, Uri};
+use ureq::tls::{Certificate, RootCerts, TlsConfig};
 use ureq::unversioned::resolver::{DefaultResolver, ResolvedSocketAddrs, Resolver};
 use ureq::unversioned::transport::{DefaultConnector, NextTimeout};
-use ureq::{Agent, Body, Error};
+use ureq::{Agent, Error};
 
 /// Timeout for one webhook request. Also, once delivering a batch of events has taken this long, no
 /// further request in that batch starts.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(10);
+/// The longest `Retry-After` that is honoured, in seconds.
+pub(crate) const RETRY_AFTER_MAX: u64 = 21_600;
 const URL_BYTES_MAX: usize = 2_000;
 /// Maximum response body size to read. The body is drained only so that the connection can be
 /// reused.
@@ -95,6 +102,8 @@ pub(crate) struct DeliveryError {
     pub(crate) problem: String,
     /// The receiver responded with 410 Gone, asking for deliveries to stop.
     pub(crate) is_gone: bool,
+    /// The delay that the receiver asked for, in seconds; otherwise 0.
+    pub(crate) retry_after: u64,
 }
 
 /// The outcome of delivering a batch of events.
@@ -106,12 +115,106 @@ pub(crate) struct BatchOutcome {
     pub(crate) failure: Option<DeliveryError>,
 }
 
-/// Builds an HTTP client that connects only to permitted addresses.
-pub(crate) fn agent(allowed: Vec<IpNet>) -> Agent {
-    let config =
-        Agent::config_builder().timeout_global(Some(DELIVERY_TIMEOUT)).max_redirects(0).proxy(None);
-    let config = config.http_status_as_error(false).user_agent("hundi-gateway").build();
-    Agent::with_parts(config, DefaultConnector::new(), FilteringResolver(allowed))
+/// The rules for outbound requests.
+#[derive(Debug)]
+pub(crate) struct Outbound {
+    /// The internal networks that the bank's own webhooks may reach.
+    bank_networks: Vec<IpNet>,
+    pub(crate) customer_networks: Vec<IpNet>,
+    authorities: Arc<Vec<Certificate<'static>>>,
+}
+
+impl Outbound {
+    pub(crate) fn new(bank_networks: &[IpNet], settings: &Webhooks) -> Self {
+        let read = settings
+            .authorities()
+            .inspect_err(|error| tracing::error!(%error, "webhooks trust only public authorities"));
+        let authorities = read.iter().flatten().map(|it| Certificate::from_der(it).to_owned());
+        Self {
+            bank_networks: [bank_networks, &settings.customer_networks].concat(),
+            customer_networks: settings.customer_networks.clone(),
+            authorities: Arc::new(authorities.collect()),
+        }
+    }
+
+    /// Returns the internal networks that are open to a webhook's owner, who is empty for the bank.
+    pub(crate) fn networks(&self, owner: &str) -> &[IpNet] {
+        if owner.is_empty() { &self.bank_networks } else { &self.customer_networks }
+    }
+
+    /// Builds a client that connects only to public addresses and the `allowed` networks.
+    pub(crate) fn client(&self, allowed: &[IpNet]) -> Client {
+        let agent = |roots| {
+            let config = Agent::config_builder()
+                .tls_config(TlsConfig::builder().root_certs(roots).build())
+                .timeout_global(Some(DELIVERY_TIMEOUT))
+                .max_redirects(0)
+                .proxy(None)
+                .http_status_as_error(false)
+                .user_agent("hundi-gateway");
+            Agent::with_parts(
+                config.build(),
+                DefaultConnector::new(),
+                FilteringResolver(allowed.to_vec()),
+            )
+        };
+        let local = (!self.authorities.is_empty())
+            .then(|| RootCerts::Specific(Arc::clone(&self.authorities)));
+        Client { local: local.map(agent), mozilla: agent(RootCerts::WebPki) }
+    }
+}
+
+/// An HTTP client that trusts both the machine's authorities and Mozilla's, which `ureq` cannot
+/// combine in one agent.
+#[derive(Clone)]
+pub(crate) struct Client {
+    local: Option<Agent>,
+    mozilla: Agent,
+}
+
+/// A receiver's status code, and its `Retry-After` in seconds or 0.
+pub(crate) type Reply = (StatusCode, u64);
+
+impl Client {
+    /// Posts a body, blocking until the response has arrived.
+    pub(crate) fn post(
+        &self,
+        url: &str,
+        headers: &[(&str, &str)],
+        body: &[u8],
+    ) -> Result<Reply, Error> {
+        let send = |agent: &Agent| {
+            headers
+                .iter()
+                .fold(agent.post(url), |it, (name, value)| it.header(*name, *value))
+                .send(body)
+        };
+        let local =
+            self.local.as_ref().map(send).filter(|it| !it.as_ref().is_err_and(is_untrusted));
+        let mut response = local.unwrap_or_else(|| send(&self.mozilla))?;
+        let _read = response.body_mut().with_config().limit(RESPONSE_BYTES_MAX).read_to_vec();
+        let header = response.headers().get("retry-after").and_then(|it| it.to_str().ok());
+        let wait = header.and_then(|it| parse_retry_after(it, Clock::system().now()));
+        Ok((response.status(), wait.unwrap_or(0)))
+    }
+}
+
+/// Whether the handshake failed on the receiver's certificate, so that nothing was sent.
+fn is_untrusted(error: &Error) -> bool {
+    let Error::Io(error) = error else { return false };
+    matches!(
+        error.get_ref().and_then(|it| it.downcast_ref()),
+        Some(rustls::Error::InvalidCertificate(_))
+    )
+}
+
+/// Reads seconds or an HTTP date as a delay in seconds.
+fn parse_retry_after(text: &str, now: u64) -> Option<u64> {
+    let until_date = || {
+        let date = DateTimeParser::new().parse_timestamp(text).ok()?;
+        u64::try_from(date.as_second()).ok()?.checked_sub(now)
+    };
+    Some(text.trim().parse().ok().or_else(until_date)?.min(RETRY_AFTER_MAX))
 }
 
 /// Runs `work` on a dedicated thread, so that a slow receiver cannot exhaust a shared pool. The
@@ -131,28 +234,22 @@ pub(crate) async fn run_on_thread<T: Send + 'static>(
     receiver.await.map_err(Problem::internal)
 }
 
-/// Drains a response and returns its status code.
-pub(crate) fn drain_response(mut answer: Response<Body>) -> StatusCode {
-    let _read = answer.body_mut().with_config().limit(RESPONSE_BYTES_MAX).read_to_vec();
-    answer.status()
-}
-
 /// Delivers `(delivery id, event)` pairs in order, stopping at the first failure or when the batch
 /// runs out of time.
 pub(crate) async fn deliver_batch(
     hook: Webhook,
     events: Vec<(String, Event)>,
-    allowed: Vec<IpNet>,
+    client: Client,
 ) -> Result<BatchOutcome, Problem> {
     let posted = run_on_thread(move |is_wanted| {
-        let (agent, begun) = (agent(allowed), Instant::now());
+        let begun = Instant::now();
         let (mut posted, mut events) = (BatchOutcome::default(), events.into_iter());
         while posted.failure.is_none()
             && begun.elapsed() < DELIVERY_TIMEOUT
             && is_wanted()
             && let Some((id, event)) = events.next()
         {
-            match deliver_event(&agent, &hook, &id, &event) {
+            match deliver_event(&client, &hook, &id, &event) {
                 Ok(()) => posted.last = Some(event.cursor),
                 Err(refused) => posted.failure = Some(refused),
             }
@@ -164,13 +261,17 @@ pub(crate) async fn deliver_batch(
 }
 
 fn deliver_event(
-    agent: &Agent,
+    client: &Client,
     hook: &Webhook,
     id: &str,
     event: &Event,
 ) -> Result<(), DeliveryError> {
-    let refused = |problem: &str| DeliveryError { problem: problem.to_owned(), is_gone: false };
-    let body = serde_json::to_vec(event).map_err(|error| refused(&error.to_string()))?;
+    let refused = |problem: &str| DeliveryError {
+        problem: problem.to_owned(),
+        is_gone: false,
+        retry_after: 0,
+    };
+    let body = serde_json::to_vec(&event.linked()).map_err(|error| refused(&error.to_string()))?;
     // Use real time even if the gateway runs on a simulated clock: the webhook receiver checks this
     // timestamp against its own clock.
     let at = Clock::system().now().cast_signed();
@@ -178,31 +279,40 @@ fn deliver_event(
     let signature = signer
         .and_then(|it| it.sign(id, at, &body))
         .map_err(|error| refused(&error.to_string()))?;
-    let request = agent.post(&hook.url).content_type("application/json").header("webhook-id", id);
-    let answer =
-        request.header("webhook-timestamp", at).header("webhook-signature", signature).send(&body);
-    let answer = answer.map_err(|error| {
+    let at = at.to_string();
+    let headers = [
+        ("content-type", "application/json"),
+        ("webhook-id", id),
+        ("webhook-timestamp", &at),
+        ("webhook-signature", &signature),
+    ];
+    let (status, retry_after) = client.post(&hook.url, &headers, &body).map_err(|error| {
         refused(match error {
             Error::HostNotFound => "the host name does not resolve to a permitted address",
             Error::Timeout(_) => "the request timed out after 10 seconds",
-            _ if hook.url.starts_with("https") => {
-                "the connection failed, or the TLS certificate is invalid"
+            _ if is_untrusted(&error) => {
+                "the TLS certificate is invalid, or the bank does not trust its authority"
             }
             _ => "the connection failed",
         })
     })?;
-    match drain_response(answer) {
-        status if status.is_success() => Ok(()),
-        status => Err(DeliveryError {
-            problem: format!("the receiver returned {status}"),
-            is_gone: status == 410,
-        }),
+    if status.is_success() {
+        return Ok(());
     }
+    let problem = format!("the receiver returned {status}");
+    Err(DeliveryError { problem, is_gone: status == 410, retry_after })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn retry_after_is_seconds_or_a_date_and_is_capped() {
+        let read = ["120", "Thu, 01 Jan 1970 00:10:00 GMT", "999999", "-1", "soon"]
+            .map(|it| parse_retry_after(it, 100));
+        assert_eq!(read, [Some(120), Some(500), Some(RETRY_AFTER_MAX), None, None]);
+    }
 
     #[test]
     fn only_public_addresses_with_tls_are_taken_unless_the_operator_allows_more() {

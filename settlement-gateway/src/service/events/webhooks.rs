@@ -7,9 +7,10 @@ use crate::service::accounts::manage;
 use crate::service::auth::api_keys::{caller_key, forbid_staff};
 use crate::service::command::{Call, Caller, Command, act, change, read};
 use crate::service::error::Problem;
+use crate::service::idempotency::IdempotencyScope;
 use crate::service::safety::recovery_records::{self, Fact};
 use crate::service::{Service, parse, random};
-use crate::storage::db::integrations::{self, StoredWebhook, WEBHOOKS, parse_holder_id};
+use crate::storage::db::integrations::{self, StoredWebhook, WEBHOOKS};
 use crate::storage::db::revocations::Credential;
 use data_encoding::BASE64;
 use hundi_journal::account::CustomerId;
@@ -19,7 +20,8 @@ use hundi_node::pasted::{pasted, quoted};
 pub(crate) fn commands<By: Caller>(role: By::Role) -> Vec<Command<By>> {
     vec![
         read("/v1/webhooks", "List webhooks", list).requires_role(role),
-        change(role, "/v1/webhooks", "Create a webhook", add),
+        change(role, "/v1/webhooks", "Create a webhook", add)
+            .idempotent(IdempotencyScope::Creation),
         change(role, "/v1/webhooks/{id}/replay", "Resume a webhook or replay its events", replay),
         act(role, "/v1/webhooks/{id}/remove", "Remove a webhook", remove),
     ]
@@ -51,26 +53,21 @@ async fn add<By: Caller>(
     forbid_staff(&by, "webhook add")?;
     let (who, id, url) = (caller_key(&by), CustomerId(random()?), pasted(&body.url).to_owned());
     let refused = |why| Problem::input(why).with_code("url");
-    webhook_client::validate_url(&url, &app.state.config.programs.webhook_networks)
-        .map_err(refused)?;
+    webhook_client::validate_url(&url, app.outbound.networks(&who)).map_err(refused)?;
     if let Some(odd) =
         body.types.iter().find(|it| !feed::TYPES.iter().any(|kind| feed::matches_type(kind, it)))
     {
         return Err(Problem::input(format!(
             "unknown event type {}: see docs/reference/integrations.md",
             quoted(odd)
-        )));
+        ))
+        .with_code("event-type"));
     }
     let account = match (by.customer(), &body.account) {
         (Some(me), account) => Some(me.account(account.as_deref())?.0),
         (None, Some(account)) => Some(manage::find(&app, account).await?.0),
         (None, None) => None,
     };
-    if !who.is_empty() && list_for_owner(&app, who.clone()).await?.webhooks.len() >= WEBHOOKS_MAX {
-        return Err(Problem::conflict(format!(
-            "you have {WEBHOOKS_MAX} webhooks: remove one first"
-        )));
-    }
     let hook = Webhook {
         id: id.to_string(),
         url,
@@ -81,12 +78,22 @@ async fn add<By: Caller>(
         failing: None,
         secret: Some(format!("whsec_{}", BASE64.encode(&[random()?, random()?].concat()))),
     };
-    let stored = StoredWebhook { hook, who, replays: 0, lease: None };
-    let stored =
-        app.with_db(move |db| WEBHOOKS.add(db, &id.0, parse_holder_id(&stored.who), stored));
-    let hook = stored.await?.hook;
-    app.state.dirty_webhooks.mark(id.0);
-    Ok(hook)
+    let api_key = by.customer().and_then(|me| Some(me.api_key.as_ref()?.0.id.clone()));
+    let new = StoredWebhook { hook, who, api_key: api_key.clone(), replays: 0, lease: None };
+    let stored = app.with_db(move |db| integrations::add_webhook(db, id.0, new, WEBHOOKS_MAX));
+    let mut stored = stored.await?.ok_or_else(|| {
+        Problem::conflict(format!("you have {WEBHOOKS_MAX} webhooks: remove one first"))
+            .with_code("many-webhooks")
+    })?;
+    // A leaked API key must not reveal the secret of a webhook that it did not create.
+    let secret =
+        stored.hook.secret.take().filter(|_| api_key.is_none() || api_key == stored.api_key);
+    if stored.hook.failing.is_some() {
+        let call = Call { app, by, at: stored.hook.id, number: None };
+        return Ok(Webhook { secret, ..replay(call, Replay { after: None }).await? });
+    }
+    app.state.dirty_webhooks.mark(parse::<CustomerId>(&stored.hook.id, "webhook")?.0);
+    Ok(Webhook { secret, ..stored.hook })
 }
 
 /// Looks up a webhook by id. Another customer's webhook is reported as not found.
@@ -98,7 +105,12 @@ async fn find_webhook(
     let CustomerId(id) = parse(id, "webhook")?;
     let stored = app.with_db(move |db| WEBHOOKS.get(db, &id)).await?;
     let stored = stored.filter(|it| who.is_empty() || it.who == who);
-    Ok((id, stored.ok_or_else(|| Problem::not_found("there is no such webhook"))?))
+    Ok((
+        id,
+        stored.ok_or_else(|| {
+            Problem::not_found("there is no such webhook").with_code("no-webhook")
+        })?,
+    ))
 }
 
 async fn replay<By: Caller>(

@@ -16,6 +16,7 @@ use crate::service::payments::payees::resolve_payee;
 use crate::service::policy::changes;
 use crate::service::posting::post::paused;
 use crate::service::safety::projection;
+use crate::storage::db::deadlines::{self, Deadline, Subject};
 use crate::storage::db::mandate_log::Change;
 use crate::storage::db::mandates::{Id, Mandate, party};
 use crate::storage::db::payment_approvals::{
@@ -100,6 +101,7 @@ pub(super) async fn request(
         if pending >= PENDING_MAX {
             return Ok(None);
         }
+        deadlines::add(db, &[Deadline { at: new.expires_at, subject: Subject::Approval, id }])?;
         let is_new = db.change(&[APPROVALS.adding(&id, Some(spender), &new)?])? == [1];
         Ok(payment_approvals::find(db, &id)?.map(|it| (it, is_new)))
     });
@@ -180,17 +182,30 @@ pub(super) fn closed(state: &str) -> Problem {
         .with_code(code)
 }
 
+fn missing() -> Problem {
+    Problem::not_found("you have no such approval: check its ID").with_code("no-approval")
+}
+
+async fn find(app: &Service, id: &str) -> Result<(Approval, Mandate), Problem> {
+    let CustomerId(id) = id.parse().map_err(|_| missing())?;
+    let approval =
+        app.with_db(move |db| payment_approvals::find(db, &id)).await?.ok_or_else(missing)?;
+    let mandate = load(app, approval.mandate).await?;
+    Ok((approval, mandate))
+}
+
+/// Reads any approval, as its supervisor sees it.
+pub(crate) async fn for_staff(app: &Service, id: &str) -> Result<ApprovalResponse, Problem> {
+    let (approval, mandate) = find(app, id).await?;
+    render(app, &approval, &mandate, Role::Supervisor).await
+}
+
 async fn find_own(
     app: &Service,
     me: &Customer,
     id: &str,
 ) -> Result<(Approval, Mandate, Role), Problem> {
-    let missing =
-        || Problem::not_found("you have no such approval: check its ID").with_code("no-approval");
-    let CustomerId(id) = id.parse().map_err(|_| missing())?;
-    let approval =
-        app.with_db(move |db| payment_approvals::find(db, &id)).await?.ok_or_else(missing)?;
-    let mandate = load(app, approval.mandate).await?;
+    let (approval, mandate) = find(app, id).await?;
     let role = role_in(&mandate, &me.all_accounts()).ok_or_else(missing)?;
     Ok((approval, mandate, role))
 }
@@ -284,6 +299,7 @@ pub(super) async fn render(
             kind: mandate.kind,
             role,
             state,
+            status: state,
             supervisor: party(db, mandate.supervisor)?,
             spender: party(db, mandate.spender)?,
             payee: party(db, approval.payee)?,

@@ -9,12 +9,14 @@ use crate::service::command::{act, change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
+use crate::service::idempotency::IdempotencyScope;
 use crate::service::offline::supervised;
 use crate::service::payments::payees::resolve_payee;
 use crate::service::policy::changes;
 use crate::service::posting::post::paused;
 use crate::service::safety::recovery_records::require_format;
 use crate::service::{Service, random};
+use crate::storage::db::deadlines::{self, Deadline, Subject};
 use crate::storage::db::mandate_log::Change;
 use crate::storage::db::mandates::Kind::{self, Delegation, Minor};
 use crate::storage::db::mandates::{self, Mandate};
@@ -31,6 +33,7 @@ pub(super) fn commands() -> Vec<Command> {
     let get = |kind: Kind, path, summary| read(path, summary, move |call| show(call, kind));
     let create = |kind: Kind, path, summary| {
         change(Authenticated, path, summary, move |call, body| invite(call, kind, body))
+            .idempotent(IdempotencyScope::Creation)
     };
     let edit = |kind: Kind, path, summary| {
         change(Authenticated, path, summary, move |call, body| set_policy(call, kind, body))
@@ -141,6 +144,9 @@ async fn invite(
             "too many invitations are open or were sent today: revoke one, or try tomorrow";
         return Err(Problem::conflict(detail).with_code("many-mandates"));
     }
+    let at = new.created_at.saturating_add(mandates::INVITATION_SECONDS);
+    let deadline = Deadline { at, subject: Subject::Mandate, id: new.id };
+    app.with_db(move |db| deadlines::add(db, &[deadline])).await?;
     changes::record(&app, &new, Change::Invited(new.clone().into())).await?;
     render(&app, new, Role::Supervisor).await
 }

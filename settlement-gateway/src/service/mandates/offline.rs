@@ -7,6 +7,7 @@ use crate::service::command::act;
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command};
 use crate::service::error::Problem;
+use crate::service::idempotency::IdempotencyScope;
 use crate::service::offline::supervised;
 use crate::service::policy::offline_funds::{OfflineFunds, own_devices};
 use crate::service::risk::auto_limits::load_limits;
@@ -26,12 +27,15 @@ const INVITATION_SECONDS: u64 = 600;
 const KEYS_MAX: usize = 32;
 
 pub(super) fn commands() -> Vec<Command> {
-    vec![act(
-        Authenticated,
-        "/v1/delegations/{id}/offline-key",
-        "Get an invitation to enrol an offline key",
-        invite,
-    )]
+    vec![
+        act(
+            Authenticated,
+            "/v1/delegations/{id}/offline-key",
+            "Get an invitation to enrol an offline key",
+            invite,
+        )
+        .idempotent(IdempotencyScope::Creation),
+    ]
 }
 
 async fn invite(Call { app, by: me, at: id, .. }: Call) -> Result<KeyInvitationResponse, Problem> {

@@ -1,9 +1,9 @@
 //! Staff endpoints: merchant categories, and the guardians that the bank appoints for minors.
 
 use super::lifecycle::{check_not_guardian, draft};
-use super::{list, load_all, policies};
+use super::{approvals, list, load, load_all, not_found, policies, render};
 use crate::base::merchant_category::{Category, Group};
-use crate::dto::mandates::{MandateResponse, Role};
+use crate::dto::mandates::{ApprovalResponse, MandateResponse, Role};
 use crate::dto::staff::Role::Reviewer;
 use crate::service::accounts::manage;
 use crate::service::command::{Call, Command, change, read};
@@ -19,6 +19,9 @@ use utoipa::ToSchema;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
+        read("/v1/delegations/{id}", "Get a delegation", |call| show(call, Kind::Delegation)),
+        read("/v1/minors/{id}", "Get a guardianship", |call| show(call, Kind::Minor)),
+        read("/v1/approvals/{id}", "Get a payment approval", show_approval),
         read("/v1/accounts/{id}/category", "Get a shop's merchant category", category),
         change(
             Reviewer,
@@ -77,6 +80,16 @@ struct MinorGuardian {
 #[derive(Serialize, ToSchema)]
 struct Mandates {
     mandates: Vec<MandateResponse>,
+}
+
+async fn show(Call { app, at, .. }: Call, kind: Kind) -> Result<MandateResponse, Problem> {
+    let CustomerId(id) = at.parse().map_err(|_| not_found())?;
+    let mandate = Some(load(&app, id).await?).filter(|it| it.kind == kind).ok_or_else(not_found)?;
+    render(&app, mandate, Role::Supervisor).await
+}
+
+async fn show_approval(Call { app, at, .. }: Call) -> Result<ApprovalResponse, Problem> {
+    approvals::for_staff(&app, &at).await
 }
 
 fn non_blank(text: Option<String>) -> Option<String> {

@@ -9,7 +9,7 @@ use super::{payees, split_bills};
 use crate::base::payment_id::PaymentId;
 use crate::dto::kill_switches::PaymentFeature;
 use crate::service::accounts::cash_slips::parse_memo;
-use crate::service::command::{act, change, find, read};
+use crate::service::command::{self, act, change, find, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer, find_open_account};
 use crate::service::error::Problem;
@@ -19,6 +19,7 @@ use crate::service::posting::transfer::{ScreeningOptions, Target, Transfer, key_
 use crate::service::posting::{kill_switches, lookup};
 use crate::service::{Service, parse};
 use crate::storage::db::Database;
+use crate::storage::db::deadlines::{self, Deadline, Subject};
 use crate::storage::db::feed::Notice;
 use crate::storage::db::payments::{self, Request as StoredRequest};
 use hundi_api::counter::{Accept, MoneyRequestState, NewMoneyRequest, Payment, Request, Requests};
@@ -47,6 +48,10 @@ pub(crate) fn commands() -> Vec<Command> {
         act(Authenticated, "/v1/requests/{id}/decline", "Decline a payment request", decline),
         act(Authenticated, "/v1/requests/{id}/withdraw", "Withdraw a payment request", withdraw),
     ]
+}
+
+pub(crate) fn admin_commands() -> Vec<command::Command> {
+    vec![read("/v1/requests/{id}", "Get a payment request as its payer sees it", show_to_staff)]
 }
 
 /// Default and maximum lifetime of a payment request, in seconds.
@@ -115,6 +120,9 @@ async fn validate_and_store(
     };
     let (asked, notification) = (request.clone(), notice(app, id, &[payer, *payee], "created"));
     let stored = app.with_db(move |db| {
+        if payments::request(db, &id)?.is_none() {
+            deadlines::add(db, &[Deadline { at: request.expires, subject: Subject::Request, id }])?;
+        }
         payments::add_request(db, &request, &notification)?;
         Ok(payments::request(db, &id)?.unwrap_or(request))
     });
@@ -167,13 +175,28 @@ async fn list(Call { app, by: me, .. }: Call, window: Pagination) -> Result<Requ
 
 async fn show(Call { app, by: me, at: id, .. }: Call) -> Result<Request, Problem> {
     if let Some(share) = parse_share_id(&id)? {
-        return split_bills::as_request(&app, &me, share).await;
+        return split_bills::as_request(&app, Some(&me), share).await;
     }
     let side = |it: &StoredRequest| {
         if owns_account(&me, &it.payer.to_string()) { it.payer } else { it.payee }
     };
     let (request, _) = load_own_request(&app, &me, &id, side).await?;
     render(&app, &me, request).await
+}
+
+async fn show_to_staff(
+    command::Call { app, at: id, .. }: command::Call,
+) -> Result<Request, Problem> {
+    if let Some(share) = parse_share_id(&id)? {
+        return split_bills::as_request(&app, None, share).await;
+    }
+    let PaymentId(id) = parse(&id, "request")?;
+    let found = app.with_db(move |db| payments::request(db, &id)).await?;
+    render_for_side(&app, found.ok_or_else(no_request)?, true).await
+}
+
+pub(super) fn no_request() -> Problem {
+    Problem::not_found("there is no such request").with_code("no-request")
 }
 
 /// Lists the incoming requests that an account can still pay, newest first.
@@ -244,8 +267,7 @@ async fn load_own_request(
     // Accept the customer's closed accounts too, so that a retried API call still succeeds if the
     // account was closed in between.
     let found = found.filter(|existing| owns_account(me, &side(existing).to_string()));
-    let missing = || Problem::not_found("there is no such request").with_code("no-request");
-    let found = found.ok_or_else(missing)?;
+    let found = found.ok_or_else(no_request)?;
     let state = render(app, me, found.clone()).await?.state;
     Ok((found, state))
 }

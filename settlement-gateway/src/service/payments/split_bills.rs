@@ -4,7 +4,7 @@
 
 use super::execute::transfer;
 use super::pay::{decode_entries, is_shop, owns_account};
-use super::requests::{expiry_time, notice, request_state_error};
+use super::requests::{expiry_time, no_request, notice, request_state_error};
 use super::{payees, payment_codes};
 use crate::bank::handle::AskBankError;
 use crate::base::payment_id::PaymentId;
@@ -347,16 +347,22 @@ async fn load_own_share(
         // the account was closed in between.
         owns_account(me, &share.account.to_string()).then_some((hold, share))
     });
-    found.ok_or_else(|| Problem::not_found("there is no such request").with_code("no-request"))
+    found.ok_or_else(no_request)
 }
 
-/// Returns the customer's share of a split bill as a payment request.
+/// Returns a share as a payment request, for its payer, the bill's creator or the bank (`None`).
 pub(crate) async fn as_request(
     app: &Service,
-    me: &Customer,
+    reader: Option<&Customer>,
     (pot, number): (EscrowId, usize),
 ) -> Result<Request, Problem> {
-    render_share(app, load_own_share(app, me, (pot, number)).await?.0, number).await
+    let hold = find(app, pot).await?.filter(is_bill).ok_or_else(no_request)?;
+    let is_reader = |account| reader.is_none_or(|me| me.all_accounts().contains(&account));
+    let incoming = is_reader(hold.terms.payers.get(number).ok_or_else(no_request)?.account);
+    if !incoming && !is_reader(hold.terms.owner) {
+        return Err(no_request());
+    }
+    Ok(Request { incoming, ..render_share(app, hold, number).await? })
 }
 
 /// Pays a share into the bill's escrow account. Accepting it again returns the same payment.

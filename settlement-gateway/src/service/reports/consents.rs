@@ -7,6 +7,7 @@ use crate::service::command::{act, change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
 use crate::service::error::Problem;
+use crate::service::idempotency::IdempotencyScope;
 use crate::service::payments::aliases::single_use;
 use crate::service::payments::payees;
 use crate::service::posting::holds;
@@ -36,7 +37,8 @@ pub(crate) fn commands() -> Vec<Command> {
             "/v1/consents",
             "Share your statements, or request another customer's",
             create,
-        ),
+        )
+        .idempotent(IdempotencyScope::Creation),
         change(Authenticated, "/v1/consents/{id}/grant", "Grant a requested consent", grant),
         act(
             Authenticated,

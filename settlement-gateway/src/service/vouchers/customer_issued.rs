@@ -37,7 +37,8 @@ pub(crate) fn commands() -> Vec<command::Command<CurrentCustomer>> {
             "/v1/vouchers/take",
             "Redeem a voucher into the customer's account",
             redeem::by_customer,
-        ),
+        )
+        .idempotent(IdempotencyScope::Creation),
     ]
 }
 

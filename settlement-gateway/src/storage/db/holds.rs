@@ -8,6 +8,7 @@
 pub(crate) mod convert;
 
 use super::collections::Collection;
+use super::deadlines::Deadline;
 use super::{Database, payments, rows, vouchers};
 use crate::storage::journal::StoreError;
 use hundi_journal::account::CustomerId;
@@ -120,6 +121,7 @@ pub(crate) fn project_stmts(
     let [id, first] = [hold.escrow(), EscrowId::new(&hold.reference, 0)].map(|it| it.account().0);
     let mut all = vec![HOLDS.forgetting(&id), HOLDS.adding(&id, Some(first), &hold)?];
     all.extend(hold.is_payment.then(|| payments::mark_slot_stmt(&hold.reference, 0)));
+    all.extend(Deadline::of_hold(&opened.terms).map(Deadline::insert_stmt).transpose()?);
     all.extend(vouchers::project_stmts(db, &opened.terms, actor)?);
     Ok(all)
 }

@@ -7,10 +7,15 @@ use crate::storage::journal::StoreError;
 use hundi_journal::account::CustomerId;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
 /// API keys and webhooks are keyed by id and indexed by the customer who created them.
 pub(crate) const KEYS: Collection<StoredApiKey> = Collection::of("program key");
 pub(crate) const WEBHOOKS: Collection<StoredWebhook> = Collection::of("webhook");
+
+/// The ID under which concurrent requests create the same webhook, keyed by a hash of its terms.
+/// The ID itself is random, because a removal revokes it for good.
+const NEW_WEBHOOKS: Collection<[u8; 16]> = Collection::of("new webhook");
 
 /// A stored API key. Only hashes of its secrets are stored.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,10 +36,42 @@ pub(crate) struct StoredWebhook {
     pub(crate) hook: Webhook,
     /// The owner, as `holder:<id>`; empty for the bank's own webhooks.
     pub(crate) who: String,
+    /// The customer's API key that created it, if any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) api_key: Option<String>,
     /// Number of times a replay of deliveries has been requested.
     pub(crate) replays: u64,
     /// Delivery lease: its expiry time, and an id chosen by the gateway that holds it.
     pub(crate) lease: Option<(u64, String)>,
+}
+
+impl StoredWebhook {
+    /// Hashes what makes two webhooks the same.
+    fn terms(&self) -> [u8; 32] {
+        let Webhook { url, account, types, .. } = &self.hook;
+        let terms = serde_json::json!([self.who, url, account, BTreeSet::from_iter(types)]);
+        blake3::hash(terms.to_string().as_bytes()).into()
+    }
+}
+
+/// Stores a webhook, or returns the identical one that its owner has. Returns `None` if a customer
+/// already has `count_max` others.
+pub(crate) fn add_webhook(
+    db: &dyn Database,
+    id: [u8; 16],
+    mut new: StoredWebhook,
+    count_max: usize,
+) -> Result<Option<StoredWebhook>, StoreError> {
+    let (terms, owner) = (new.terms(), parse_holder_id(&new.who));
+    let id = NEW_WEBHOOKS.add(db, &terms, owner, id)?;
+    let existing = visible_to(db, &WEBHOOKS, &new.who)?;
+    let same = existing.iter().find(|it| it.terms() == terms);
+    if same.is_some() || owner.is_some() && existing.len() >= count_max {
+        return NEW_WEBHOOKS.forget(db, &terms).map(|()| same.cloned());
+    }
+    new.hook.id = CustomerId(id).to_string();
+    db.change(&[WEBHOOKS.adding(&id, owner, &new)?, NEW_WEBHOOKS.forgetting(&terms)])?;
+    Ok(WEBHOOKS.get(db, &id)?.or(Some(new)))
 }
 
 /// Extracts the holder id from a `holder:<id>` user key.

@@ -30,7 +30,7 @@ pub(crate) const OFFLINE_STOPS: Collection<String> = Collection::of("mandate off
 const CATEGORIES: Collection<u16> = Collection::of("merchant category");
 
 /// The time allowed for accepting an invitation, in seconds.
-const INVITATION_SECONDS: u64 = 7 * 86_400;
+pub(crate) const INVITATION_SECONDS: u64 = 7 * 86_400;
 
 /// Stored in the journal: do not change or reorder the fields.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize)]

@@ -128,6 +128,7 @@ async fn a_token_pays_once_whoever_is_first() {
             ],
             [CONSUMED; 2]
         );
+        crate::conventions::feed::fetch_all(&bank.staff);
         assert_eq!(
             all(&bank.staff, "0", 500).iter().filter(|it| it["type"] == "voucher.again").count(),
             1

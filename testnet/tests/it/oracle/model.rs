@@ -65,13 +65,6 @@ impl Model {
     ) -> Result<Option<&'static str>> {
         let obstacles = self.obstacles(from, amount);
         if !self.has_answered(key) && !obstacles.is_empty() {
-            // Routes of the staff have no code for insufficient funds.
-            if obstacles.contains(&"funds")
-                && response.status == 409
-                && response.body["code"].is_null()
-            {
-                return Ok(Some("funds"));
-            }
             return response.refused(&obstacles).map(Some);
         }
         self.succeed_once(key, response)

@@ -28,7 +28,7 @@ fn settings(phone: &Window<'_>) {
 fn whoever_switches_it_on_is_told_while_the_wallet_is_closed() {
     let (mut bank, driver, service) =
         (Counter::open().unwrap(), Driver::start().unwrap().full(), Receiver::start());
-    bank.set("webhook_networks = [\"127.0.0.1/32\"]").unwrap();
+    bank.set("customer_webhook_networks = [\"127.0.0.1/32\"]").unwrap();
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
     keeps_page(&ravi);
     let secret = ravi.run(&STAND_IN.replace("ENDPOINT", &json!(service.url).to_string())).unwrap();

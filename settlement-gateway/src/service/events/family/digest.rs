@@ -1,9 +1,10 @@
 //! The weekly digest for owners and guardians. Weeks run from Monday in the bank's time zone.
 
 use crate::base::clock::is_suspect;
-use crate::service::command::find;
+use crate::service::command::{self, Caller, find};
 use crate::service::current_customer::{Call, Command};
 use crate::service::error::Problem;
+use crate::service::events::subjects::may_read;
 use crate::service::{Service, secret};
 use crate::storage::db::Database;
 use crate::storage::db::family_notices::{self, SentDigest};
@@ -13,7 +14,7 @@ use crate::storage::db::mandates::{self, Id, Kind, Mandate, party};
 use crate::storage::journal::StoreError;
 use hundi_journal::account::CustomerId;
 use jiff::ToSpan;
-use jiff::civil::Date;
+use jiff::civil::{Date, Weekday};
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -43,7 +44,7 @@ struct DigestQuery {
 
 /// A week's spending by the caller's delegates and minors.
 #[derive(Serialize, ToSchema)]
-struct FamilyDigest {
+pub(crate) struct FamilyDigest {
     /// The date of the Monday.
     from: String,
     /// The date of the Sunday.
@@ -112,7 +113,28 @@ async fn show(Call { app, by: me, .. }: Call, query: DigestQuery) -> Result<Fami
         return Err(Problem::input(detail).with_code("period"));
     }
     let from = monday(&app, app.clock.now(), query.weeks_ago);
-    let members = members(&app, me.all_accounts(), from).await?;
+    render(&app, me.all_accounts(), from).await
+}
+
+/// Reads the digest that an event names as `ACCOUNT-MONDAY`.
+pub(crate) async fn show_announced<By: Caller>(
+    call: command::Call<By>,
+) -> Result<FamilyDigest, Problem> {
+    let named = call.at.split_once('-').and_then(|(id, day)| id.parse().ok().zip(day.parse().ok()));
+    let is_valid = |(account, day): &(CustomerId, Date)| {
+        may_read(&call.by, account) && day.weekday() == Weekday::Monday
+    };
+    let missing = || Problem::not_found("there is no such digest").with_code("no-digest");
+    let (account, from) = named.filter(is_valid).ok_or_else(missing)?;
+    render(&call.app, vec![account], from).await
+}
+
+async fn render(
+    app: &Service,
+    accounts: Vec<CustomerId>,
+    from: Date,
+) -> Result<FamilyDigest, Problem> {
+    let members = members(app, accounts, from).await?;
     Ok(FamilyDigest {
         from: from.to_string(),
         to: from.saturating_add(6.days()).to_string(),

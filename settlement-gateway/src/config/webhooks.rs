@@ -1,0 +1,52 @@
+//! Settings for outbound requests: webhooks and push notifications.
+
+use hundi_node::pasted;
+use ipnet::IpNet;
+use std::io;
+use std::path::{Path, PathBuf};
+use tokio_rustls::rustls::pki_types::CertificateDer;
+use tokio_rustls::rustls::pki_types::pem::PemObject;
+
+/// The system's CA bundle on Debian, Red Hat, SUSE, and Alpine or macOS.
+const SYSTEM_BUNDLES: [&str; 4] = [
+    "/etc/ssl/certs/ca-certificates.crt",
+    "/etc/pki/tls/certs/ca-bundle.crt",
+    "/etc/ssl/ca-bundle.pem",
+    "/etc/ssl/cert.pem",
+];
+
+/// The receivers that the gateway trusts and may reach.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Webhooks {
+    /// A PEM file of certificate authorities, trusted in addition to the system's and Mozilla's.
+    pub ca_file: Option<PathBuf>,
+    /// Internal networks that customers' webhooks and push subscriptions may reach.
+    pub customer_networks: Vec<IpNet>,
+}
+
+impl Webhooks {
+    /// Reads the authorities of `ca_file`, `SSL_CERT_FILE` and the system.
+    ///
+    /// # Errors
+    /// `ca_file` is unreadable or has no certificate.
+    pub fn authorities(&self) -> io::Result<Vec<CertificateDer<'static>>> {
+        let own = self.ca_file.as_deref().map(|path| {
+            read(path).map_err(|error| {
+                let path = path.display();
+                io::Error::other(format!("cannot use {path} ({error}): correct webhook_ca_file"))
+            })
+        });
+        let named = std::env::var_os("SSL_CERT_FILE").and_then(|it| read(it.as_ref()).ok());
+        let system = SYSTEM_BUNDLES.iter().find_map(|it| read(it.as_ref()).ok());
+        Ok([own.transpose()?, named, system].into_iter().flatten().flatten().collect())
+    }
+}
+
+fn read(path: &Path) -> io::Result<Vec<CertificateDer<'static>>> {
+    let bytes = std::fs::read(path)?;
+    // A byte order mark would hide the first certificate.
+    let bytes = pasted::text_of(&bytes).map_or(bytes, String::into_bytes);
+    let all: Vec<_> = CertificateDer::pem_slice_iter(&bytes).filter_map(Result::ok).collect();
+    if all.is_empty() { Err(io::Error::other("it has no PEM certificate")) } else { Ok(all) }
+}

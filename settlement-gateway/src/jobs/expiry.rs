@@ -1,0 +1,113 @@
+//! Emits the `*.expired` events of requests, shares, vouchers, approvals and mandate invitations.
+//! The objects expire without this job.
+
+use crate::base::payment_id::PaymentId;
+use crate::service::Service;
+use crate::service::error::Problem;
+use crate::service::idempotency::replay;
+use crate::service::mandates::approvals;
+use crate::service::payments::requests;
+use crate::service::posting::{holds, lookup};
+use crate::storage::db::deadlines::{self, Deadline, Subject};
+use crate::storage::db::feed::Notice;
+use crate::storage::db::mandates::{self, Kind};
+use crate::storage::db::payments;
+use hundi_journal::account::CustomerId;
+use hundi_journal::hold::{Ending, EscrowId};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+pub(crate) async fn run(app: Arc<Service>) {
+    let mut is_backfilled = false;
+    loop {
+        is_backfilled = is_backfilled || backfill(&app).await.is_ok();
+        tokio::time::sleep(POLL_INTERVAL).await;
+        if let Err(problem) = poll(&app).await {
+            tracing::debug!(?problem, "cannot announce expired objects; will retry");
+        }
+    }
+}
+
+/// Queues the deadlines of what an earlier release has left open.
+async fn backfill(app: &Service) -> Result<(), Problem> {
+    let open = app.bank.ask(|bank| {
+        bank.open_holds().values().filter_map(|it| Deadline::of_hold(&it.terms)).collect::<Vec<_>>()
+    });
+    let open = open.await?;
+    app.with_db_at(move |db, now| {
+        deadlines::add(db, &open)?;
+        deadlines::add_open_requests(db, now)
+    })
+    .await
+}
+
+async fn poll(app: &Service) -> Result<(), Problem> {
+    // Bank time does not follow a clock that jumps ahead, and an event cannot be taken back.
+    let (now, mut after) = (holds::bank_time(app).await?.min(app.clock.now()), None);
+    loop {
+        let page = app.with_db(move |db| deadlines::due(db, after, now)).await?;
+        let Some(last) = page.last() else { return Ok(()) };
+        after = Some(*last);
+        for deadline in page {
+            if let Some(notices) = expire(app, deadline).await? {
+                app.with_db(move |db| deadline.finish(db, &notices)).await?;
+                app.monitor.new_events.notify_one();
+            }
+        }
+    }
+}
+
+/// Returns the events of a deadline that has passed, or `None` if its outcome is still open.
+async fn expire(
+    app: &Service,
+    Deadline { at, subject, id }: Deadline,
+) -> Result<Option<Vec<Notice>>, Problem> {
+    let mut notices = Vec::new();
+    let mut announce = |object: &str, id, accounts: &[CustomerId]| {
+        let accounts = Vec::from_iter(accounts.iter().copied().collect::<BTreeSet<_>>());
+        let notice = requests::notice(app, id, &accounts, "expired");
+        notices.push(Notice { kind: format!("{object}.expired"), ..notice });
+    };
+    match subject {
+        Subject::Request => {
+            if let Some(request) = app.with_db(move |db| payments::request(db, &id)).await?
+                && request.state == "open"
+                && request.expires == at
+                && lookup::find_posted(app, id).await?.is_none()
+            {
+                announce("request", id, &[request.payer, request.payee]);
+            }
+        }
+        Subject::Hold => {
+            if let Some(pot) = EscrowId::of(&CustomerId(id))
+                && let Some(hold) = holds::find(app, pot).await?
+            {
+                let Some(ending) = hold.ending() else { return Ok(None) };
+                let terms = hold.terms;
+                let object = if terms.number().is_some() { "voucher" } else { "request" };
+                for (index, payer) in (0..).zip(&terms.payers).filter(|_| ending == Ending::Expired)
+                {
+                    announce(object, terms.funding(index), &[payer.account, terms.owner]);
+                }
+            }
+        }
+        Subject::Mandate => {
+            if let Some(mandate) = app.with_db(move |db| mandates::find(db, &id)).await?
+                && mandate.state(at) == "expired"
+            {
+                let object = if mandate.kind == Kind::Minor { "minor" } else { "delegation" };
+                announce(object, id, &[mandate.supervisor, mandate.spender].map(CustomerId));
+            }
+        }
+        // Reading an approval records and announces its expiry.
+        Subject::Approval => match approvals::for_staff(app, &PaymentId(id).to_string()).await {
+            Err(error) if !error.is_not_found() => return Ok(None),
+            _ => {}
+        },
+        Subject::Response => app.with_db(move |db| replay::purge(db, &id, at)).await?,
+    }
+    Ok(Some(notices))
+}

@@ -1,0 +1,163 @@
+//! Reads the subjects of events that have no other route on both APIs: transactions other than
+//! payments, devices, and redemptions. A customer can read exactly those whose events they get.
+
+use super::family::digest;
+use super::feed;
+use crate::base::payment_id::PaymentId;
+use crate::dto::events::Posting;
+use crate::dto::refunds::PaymentStatus;
+use crate::service::accounts::trial_balance::available_balance;
+use crate::service::command::{Call, Caller, Command, find, read};
+use crate::service::error::Problem;
+use crate::service::parse;
+use crate::service::posting::lookup;
+use crate::storage::db::compat::TOKENS;
+use crate::storage::db::vouchers;
+use hundi_journal::account::{Account, CustomerId};
+use hundi_journal::input::OperationKind;
+use hundi_ledger::id::AuthorId;
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+
+pub(crate) fn commands<By: Caller>() -> Vec<Command<By>> {
+    vec![
+        find("/v1/transactions/{id}", "Get a transaction", transaction),
+        read("/v1/devices/{author}", "Get a device's status", device),
+        read("/v1/redemptions/{id}", "Get a voucher's redemption", redemption),
+        read("/v1/family/digests/{id}", "Get a weekly digest", digest::show_announced),
+    ]
+}
+
+pub(super) fn may_read(by: &impl Caller, account: &CustomerId) -> bool {
+    by.customer().is_none_or(|me| me.all_accounts().contains(account))
+}
+
+#[derive(Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+struct TransactionQuery {
+    /// The event's `sequence`. Required unless the ID has 32 digits, because other IDs recur.
+    sequence: Option<u64>,
+}
+
+/// A posted transaction, such as a cash deposit or a clearing.
+#[derive(Serialize, ToSchema)]
+struct PostedTransaction {
+    id: String,
+    /// The type of its event, such as `cash.in`.
+    #[serde(rename = "type")]
+    kind: String,
+    status: PaymentStatus,
+    /// The posting time, in Unix seconds.
+    at: u64,
+    /// Customers see only the postings of their own accounts.
+    postings: Vec<Posting>,
+}
+
+async fn transaction<By: Caller>(
+    Call { app, by, at, .. }: Call<By>,
+    query: TransactionQuery,
+) -> Result<PostedTransaction, Problem> {
+    let missing = || {
+        Problem::not_found("there is no such transaction: use its event's `url`")
+            .with_code("no-transaction")
+    };
+    let mut event = feed::find_posting(&app, at, query.sequence).await?.ok_or_else(missing)?;
+    if by.customer().is_some() {
+        let is_own = |account: &String| account.parse().is_ok_and(|it| may_read(&by, &it));
+        event.postings.retain(|it| it.account.as_ref().is_some_and(is_own));
+    }
+    if event.postings.is_empty() {
+        return Err(missing());
+    }
+    let status = PaymentStatus::Succeeded;
+    Ok(PostedTransaction {
+        id: event.id,
+        kind: event.kind,
+        status,
+        at: event.at,
+        postings: event.postings,
+    })
+}
+
+/// A device's ability to pay offline.
+#[derive(Serialize, ToSchema)]
+struct DeviceSummary {
+    id: String,
+    account: String,
+    /// `active` or `frozen`.
+    status: &'static str,
+    currency: String,
+    /// The funds reserved for its offline payments, in minor units.
+    offline_minor: u64,
+    /// `open` or `closed`, if it has had a double-spend review.
+    review: Option<&'static str>,
+}
+
+async fn device<By: Caller>(Call { app, by, at, .. }: Call<By>) -> Result<DeviceSummary, Problem> {
+    let id: AuthorId = parse(&at, "device")?;
+    let found = app.bank.ask(move |bank| {
+        let device = bank
+            .authors()
+            .get(&id.key)
+            .filter(|it| id.bank == bank.number() && may_read(&by, &it.customer))?;
+        let reserves = device.grants.keys().map(|serial| Account::Reserve(id, *serial));
+        Some(DeviceSummary {
+            id: id.to_string(),
+            account: device.customer.to_string(),
+            status: if device.freeze.is_some() { "frozen" } else { "active" },
+            currency: device.currency.code(),
+            offline_minor: reserves.map(|it| available_balance(bank, it, device.currency)).sum(),
+            review: bank.cases().get(&id.key).map(|it| it.closed.map_or("open", |_| "closed")),
+        })
+    });
+    found.await?.ok_or_else(|| Problem::not_found("there is no such device").with_code("no-device"))
+}
+
+/// The one payment of a voucher or an offline token.
+#[derive(Serialize, ToSchema)]
+struct VoucherRedemption {
+    /// The voucher's number, or the token's ID.
+    id: String,
+    status: PaymentStatus,
+    /// The payment's time, in Unix seconds.
+    at: u64,
+    currency: String,
+    amount_minor: u64,
+    /// The account that was paid. Null if it is another customer's.
+    account: Option<String>,
+}
+
+async fn redemption<By: Caller>(
+    Call { app, by, at: id, .. }: Call<By>,
+) -> Result<VoucherRedemption, Problem> {
+    let missing = || Problem::not_found("there is no such redemption").with_code("no-redemption");
+    let (reference, is_holder) = match id.split_once('-') {
+        Some((sheet, place)) => {
+            let (number, place) = sheet.parse().ok().zip(place.parse().ok()).ok_or_else(missing)?;
+            let sheet =
+                app.with_db(move |db| vouchers::sheet(db, number)).await?.ok_or_else(missing)?;
+            (sheet.escrow().voucher(place), may_read(&by, &CustomerId(sheet.account)))
+        }
+        // Only those who were shown a token know its random ID, including a shop that was not paid.
+        None => {
+            let PaymentId(token) = parse(&id, "token")?;
+            app.with_db(move |db| TOKENS.get(db, &token)).await?.ok_or_else(missing)?;
+            (token, true)
+        }
+    };
+    let (paid, at) = lookup::find_posted(&app, reference).await?.ok_or_else(missing)?;
+    let OperationKind::Transfer { to, .. } = paid.kind else { return Err(missing()) };
+    let account = may_read(&by, &to).then(|| to.to_string());
+    if !is_holder && account.is_none() {
+        return Err(missing());
+    }
+    let (currency, amount_minor) = (paid.currency.code(), paid.amount.minor());
+    Ok(VoucherRedemption {
+        id,
+        status: PaymentStatus::Succeeded,
+        at,
+        currency,
+        amount_minor,
+        account,
+    })
+}

@@ -1,0 +1,144 @@
+//! Idempotency for requests that the journal cannot deduplicate, such as creating an API key: the
+//! first successful response is kept for a day, and retries get it again.
+//!
+//! Responses contain secrets, so they are encrypted under the bank's sealing key, which is in
+//! neither the database nor its backups.
+
+use crate::service::error::Problem;
+use crate::service::signing::with_keys;
+use crate::service::{Service, random};
+use crate::storage::db::Database;
+use crate::storage::db::collections::Collection;
+use crate::storage::db::deadlines::{Deadline, Subject};
+use crate::storage::journal::StoreError;
+use chacha20poly1305::aead::Aead;
+use chacha20poly1305::{ChaCha20Poly1305, KeyInit, Nonce};
+use data_encoding::BASE64;
+use futures::future::BoxFuture;
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use std::time::Duration;
+
+const ATTEMPTS: Collection<Attempt> = Collection::of("idempotent request");
+const KEPT_SECONDS: u64 = 86_400;
+/// An attempt without a response is assumed to have crashed after this time.
+const ABANDONED_SECONDS: u64 = 60;
+/// How often and how long a retry waits for a running attempt.
+const WAITS: (usize, Duration) = (30, Duration::from_millis(100));
+
+/// A request with an idempotency key.
+#[derive(Clone, Copy)]
+pub(crate) struct KeyedRequest {
+    /// A hash of the caller, the path and the key.
+    pub(crate) id: [u8; 16],
+    /// A hash of `id` and the body.
+    pub(crate) fingerprint: [u8; 16],
+    /// The account whose erasure deletes the response.
+    pub(crate) account: Option<[u8; 16]>,
+}
+
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+struct Attempt {
+    fingerprint: [u8; 16],
+    started_at: u64,
+    /// Identifies the attempt, and gives its response an encryption key of its own.
+    salt: [u8; 16],
+    /// The public half of the bank's key, which may be rotated before a retry.
+    sealing_key: [u8; 32],
+    /// Encrypted, in Base64.
+    response: Option<String>,
+}
+
+type Work = BoxFuture<'static, Result<Vec<u8>, Problem>>;
+
+/// Runs `work`, or returns the response of an earlier run. A failure does not use up the key.
+pub(crate) async fn once(
+    app: Arc<Service>,
+    request: KeyedRequest,
+    work: Work,
+) -> Result<Vec<u8>, Problem> {
+    // Spawned, because a client that has disconnected is the most likely one to retry.
+    tokio::spawn(async move { run(&app, request, work).await }).await.map_err(Problem::internal)?
+}
+
+async fn run(app: &Service, request: KeyedRequest, work: Work) -> Result<Vec<u8>, Problem> {
+    let (id, attempt) = (request.id, claim(app, request).await?);
+    let cipher = cipher(app, &attempt).await?;
+    if let Some(stored) = attempt.response {
+        let sealed = BASE64.decode(stored.as_bytes()).map_err(Problem::internal)?;
+        return cipher.decrypt(&Nonce::default(), &*sealed).map_err(Problem::internal);
+    }
+    let done = work.await;
+    let sealed = done.as_deref().ok().and_then(|it| cipher.encrypt(&Nonce::default(), it).ok());
+    let finished = Attempt { response: sealed.map(|it| BASE64.encode(&it)), ..attempt.clone() };
+    let stored = app.with_db(move |db| match finished.response {
+        Some(_) => ATTEMPTS.swap(db, &id, &attempt, &finished).map(drop),
+        None => ATTEMPTS.forget(db, &id),
+    });
+    // The client needs the outcome even if it could not be stored.
+    let _logged = stored.await;
+    done
+}
+
+/// Returns a finished attempt, or starts one that no other request holds.
+async fn claim(
+    app: &Service,
+    KeyedRequest { id, fingerprint, account }: KeyedRequest,
+) -> Result<Attempt, Problem> {
+    let (salt, sealing_key) = (random()?, app.sealing.0);
+    for _ in 0..WAITS.0 {
+        let current = app.with_db_at(move |db, now| {
+            let new = Attempt { fingerprint, started_at: now, salt, sealing_key, response: None };
+            let purge =
+                Deadline { at: now.saturating_add(KEPT_SECONDS), subject: Subject::Response, id };
+            match ATTEMPTS.get(db, &id)? {
+                None => {
+                    db.change(&[ATTEMPTS.adding(&id, account, &new)?, purge.insert_stmt()?])?;
+                    ATTEMPTS.get(db, &id)
+                }
+                Some(old)
+                    if old.response.is_none()
+                        && old.fingerprint == fingerprint
+                        && old.started_at.abs_diff(now) > ABANDONED_SECONDS =>
+                {
+                    db.change(&[purge.insert_stmt()?])?;
+                    ATTEMPTS.swap(db, &id, &old, &new)
+                }
+                current => Ok(current),
+            }
+        });
+        match current.await? {
+            Some(it) if it.fingerprint != fingerprint => {
+                let detail =
+                    "this Idempotency-Key was already used with another body: use a new key";
+                return Err(Problem::unprocessable(detail).with_code("key-used"));
+            }
+            Some(it) if it.salt == salt || it.response.is_some() => return Ok(it),
+            _ => tokio::time::sleep(WAITS.1).await,
+        }
+    }
+    let detail = "a request with this Idempotency-Key is still running: retry with the same key";
+    Err(Problem::conflict(detail).with_code("in-progress").with_retry_after(WAITS.1))
+}
+
+async fn cipher(app: &Service, attempt: &Attempt) -> Result<ChaCha20Poly1305, Problem> {
+    let Attempt { salt, sealing_key, .. } = *attempt;
+    with_keys(app, move |keys| {
+        let key = keys.sealing.iter().find(|it| it.public().0 == sealing_key);
+        let key = key.ok_or_else(|| {
+            Problem::unavailable("the bank is changing its keys: try again later")
+        })?;
+        let shared = key.agree(&key.public()).map_err(Problem::internal)?;
+        let key = shared.derive("hundi 2026 stored response", &salt);
+        Ok(ChaCha20Poly1305::new((&*key).into()))
+    })
+    .await
+}
+
+/// Deletes a response if it has been kept long enough.
+pub(crate) fn purge(db: &dyn Database, id: &[u8; 16], now: u64) -> Result<(), StoreError> {
+    match ATTEMPTS.get(db, id)? {
+        Some(it) if it.started_at.saturating_add(KEPT_SECONDS) <= now => ATTEMPTS.forget(db, id),
+        _ => Ok(()),
+    }
+}

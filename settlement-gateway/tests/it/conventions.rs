@@ -1,0 +1,110 @@
+//! Rules that hold across both APIs: error codes, idempotency keys, statuses and fetchable events.
+
+pub mod feed;
+mod refunds;
+
+use crate::counter::customer;
+use crate::events::text;
+use crate::gateway::{DAY, advance, balance};
+use crate::risk::at_a_bank;
+use serde_json::{Value, json};
+use std::thread;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_error_has_a_code_and_says_whether_to_retry() {
+    at_a_bank(|bank, public| {
+        let (shop, _) = customer(bank, &public, "Shop", "98765 43210", 0);
+        for api in [bank, &shop] {
+            for ((_, problem), code) in [
+                (api.get("/v1/nothing"), "not-found"),
+                (api.post("/v1/events", &json!({})), "method-not-allowed"),
+                (api.get("/v1/events?other=1"), "invalid-request"),
+                (api.get("/v1/events/socket"), "invalid-request"),
+                (api.get("/v1/payments/%ff"), "invalid-request"),
+                (api.post("/v1/keys", &json!({ "name": 1 })), "invalid-request"),
+                (api.upload("/v1/keys", b"name"), "unsupported-media-type"),
+            ] {
+                assert_eq!(
+                    json!([problem["code"], problem["retryable"]]),
+                    json!([code, false]),
+                    "{problem}"
+                );
+            }
+            assert!(api.with_token("wrong").get("/v1/keys").1["code"].is_string());
+        }
+        assert_eq!(
+            shop.post("/v1/keys", &json!({ "name": "x".repeat(60_000) })).1["code"],
+            "request-too-large"
+        );
+        let limited = (0..1_000).map(|_| shop.get("/v1/payees/nobody")).find(|it| it.0 == 429);
+        assert_eq!(limited.unwrap().1["retryable"], true);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_retried_creation_gets_the_first_response() {
+    at_a_bank(|bank, public| {
+        let [(shop, account), (other, to)] =
+            [0, 1].map(|it| customer(bank, &public, "Shop", &format!("98765 4321{it}"), 0));
+        let key = json!({ "name": "till", "rights": ["read"] });
+        let (fund, deposit) =
+            (format!("/v1/accounts/{account}/fund"), json!({ "amount_minor": 5 }));
+        let rotate = format!("/v1/keys/{}/rotate", text(&shop.ok("/v1/keys", &key)["id"]));
+        let mut seen: Vec<Value> = Vec::new();
+        for (api, path, body) in [
+            (&shop, "/v1/keys", &key),
+            (&other, "/v1/keys", &key),
+            (bank, "/v1/keys", &key),
+            (&shop, &rotate, &json!({})),
+            (&shop, "/v1/delegations", &json!({ "to": to, "policy": crate::policy::caps(5, 9) })),
+            (bank, "/v1/accounts", &json!({ "name": "Asha", "currency": "INR" })),
+            (bank, &fund, &deposit),
+        ] {
+            let wrong = || api.move_by("k", path, &json!({ "unknown": 1 })).1["code"].clone();
+            assert_eq!(wrong(), "invalid-request");
+            let send = || {
+                std::iter::repeat_with(|| api.move_by("k", path, body))
+                    .find(|it| it.1["code"] != "in-progress")
+                    .unwrap()
+            };
+            let [first, second] =
+                thread::scope(|it| [it.spawn(send), it.spawn(send)].map(|it| it.join().unwrap()));
+            assert_eq!((first.0, &first, wrong()), (200, &second, json!("key-used")), "{path}");
+            assert!(!seen.contains(&first.1));
+            seen.push(first.1);
+        }
+        assert_eq!(shop.with_token(text(&seen[3]["secret"])).read("/v1/me")["name"], "Shop");
+
+        // The stored response expires, but the deposit is still made only once.
+        advance(bank, DAY + 1);
+        let deadline = std::time::Instant::now() + hundi_transports::conformance::PATIENCE;
+        while bank.move_by("k", &fund, &json!({})).1["code"] == "key-used" {
+            assert!(std::time::Instant::now() < deadline);
+            thread::sleep(std::time::Duration::from_millis(50));
+        }
+        assert_eq!((bank.move_by("k", &fund, &deposit).0, balance(bank, &account)), (200, 5));
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_schema_with_an_id_has_a_status() {
+    // These are lines of reports or parts of other objects, and have no life cycle.
+    let parts =
+        ["Event", "FaultRecord", "ItemVerdict", "JournalLine", "Passkey", "ReviewedPayment"];
+    at_a_bank(move |bank, public| {
+        let mut missing = Vec::new();
+        for api in [bank, &public] {
+            let schemas = &api.read("/v1/openapi.json")["components"]["schemas"];
+            let has = |name: &str, field: &str| schemas[name]["properties"].get(field).is_some();
+            let names =
+                schemas.as_object().unwrap().keys().filter(|it| !parts.contains(&it.as_str()));
+            missing.extend(names.filter(|it| has(it, "id") && !has(it, "status")).cloned());
+            assert!(has("OnlinePayment", "via") && has("Payment", "via"));
+            assert!(has("Event", "url") && has("Problem", "retryable"));
+        }
+        assert!(missing.is_empty(), "{missing:?}");
+    })
+    .await;
+}

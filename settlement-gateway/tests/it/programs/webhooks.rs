@@ -1,0 +1,116 @@
+//! Webhook creation and delivery rules: duplicates, networks, authorities and `Retry-After`.
+
+use crate::counter::customer;
+use crate::events::text;
+use crate::gateway::{Running, init, until};
+use hundi_gateway::base::clock::Clock;
+use hundi_gateway::config::{BackOffice, Options};
+use serde_json::{Value, json};
+use std::sync::Arc;
+use std::thread;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpListener;
+use tokio_rustls::TlsAcceptor;
+use tokio_rustls::rustls::ServerConfig;
+use tokio_rustls::rustls::crypto::ring;
+use tokio_rustls::rustls::pki_types::pem::PemObject;
+use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
+
+/// A self-signed certificate for 127.0.0.1, valid from 2020 to 2120, and its key.
+const CERTIFICATE: &str = "-----BEGIN CERTIFICATE-----
+MIIBCDCBu6ADAgECAgEBMAUGAytlcDATMREwDwYDVQQDDAhyZWNlaXZlcjAgFw0y
+MDAxMDEwMDAwMDBaGA8yMTIwMDEwMTAwMDAwMFowEzERMA8GA1UEAwwIcmVjZWl2
+ZXIwKjAFBgMrZXADIQCBRrTP0qetZpDdcj4O/FvScTgPPgCAgJt52HxjUqkA0KMy
+MDAwDwYDVR0RBAgwBocEfwAAATAdBgNVHQ4EFgQUnhWdy8E8kQc9B+m7tr4CBNo+
+oa8wBQYDK2VwA0EAZPo9njB6AvbcOI/lTj1ckhVcn0kb7BnE9NnE2shLd6EhQeSq
+23Mq7YK4/uS5mQGJ5lf9C5iqNKOMA3F3hEhCCA==
+-----END CERTIFICATE-----";
+const KEY: &str = "-----BEGIN PRIVATE KEY-----
+MC4CAQAwBQYDK2VwBCIEIPxC6SzvzDKG3eXgsBuwwyE5tkpsI6JeGeebwyik+q2s
+-----END PRIVATE KEY-----";
+
+/// Starts a TLS receiver on loopback that always asks for an hour's pause, and returns its URL.
+async fn busy_receiver() -> String {
+    let certificate = CertificateDer::from_pem_slice(CERTIFICATE.as_bytes()).unwrap();
+    let key = PrivateKeyDer::from_pem_slice(KEY.as_bytes()).unwrap();
+    let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()));
+    let config = config.with_safe_default_protocol_versions().unwrap().with_no_client_auth();
+    let tls = TlsAcceptor::from(Arc::new(config.with_single_cert(vec![certificate], key).unwrap()));
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("https://{}/", listener.local_addr().unwrap());
+    tokio::spawn(async move {
+        loop {
+            let Ok(mut stream) = tls.accept(listener.accept().await.unwrap().0).await else {
+                continue;
+            };
+            while stream.read_u8().await.unwrap() != b'}' {}
+            let response = b"HTTP/1.1 429 Busy\r\nretry-after: 3600\r\ncontent-length: 0\r\n\r\n";
+            stream.write_all(response).await.unwrap();
+            stream.flush().await.unwrap();
+        }
+    });
+    url
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_the_bank_reaches_its_network_with_its_authority_and_honours_retry_after() {
+    for is_trusted in [true, false] {
+        let (dir, url) = (tempfile::tempdir().unwrap(), busy_receiver().await);
+        let (mut desk, mut options) = (BackOffice::default(), Options::default());
+        desk.programs.webhook_networks = vec!["127.0.0.1/32".parse().unwrap()];
+        std::fs::write(dir.path().join("ca.pem"), CERTIFICATE).unwrap();
+        options.webhooks.ca_file = is_trusted.then(|| dir.path().join("ca.pem"));
+        let home = init(&dir.path().join("bank"));
+        let (gateway, public) =
+            Running::start_public(&home, desk, None, Clock::movable(), options).await;
+        let tested = gateway.with(move |bank| {
+            let (shop, account) = customer(bank, &public, "Shop", "98765 43210", 0);
+            assert_eq!(shop.post("/v1/webhooks", &json!({ "url": url })).1["code"], "url");
+            let by_name = json!({ "url": url.replace("127.0.0.1", "localhost") });
+            let hooks = [
+                bank.ok("/v1/webhooks", &json!({ "url": url })),
+                shop.ok("/v1/webhooks", &by_name),
+            ];
+            bank.ok(&format!("/v1/accounts/{account}/fund"), &json!({ "amount_minor": 1 }));
+            let list = |it: &Value| it["webhooks"].as_array().unwrap().clone();
+            let all = list(&until(bank, "/v1/webhooks", |it| {
+                list(it).iter().all(|it| it["status"] == "failing")
+            }));
+            let [own, other] =
+                hooks.map(|hook| &all.iter().find(|it| it["id"] == hook["id"]).unwrap()["failing"]);
+            assert!(text(&other["problem"]).contains("permitted address"), "{other}");
+            if is_trusted {
+                assert_eq!(own["next_try"], own["since"].as_u64().unwrap() + 3_600, "{own}");
+            } else {
+                assert!(text(&own["problem"]).contains("does not trust"), "{own}");
+            }
+        });
+        tested.await;
+        gateway.stop().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn identical_webhooks_are_one_until_it_is_removed() {
+    let (dir, url) = (tempfile::tempdir().unwrap(), busy_receiver().await);
+    let settings = [("customer_webhook_networks", "127.0.0.1")];
+    let (gateway, public) =
+        Running::start_android(&init(&dir.path().join("bank")), &settings).await;
+    let tested = gateway.with(move |bank| {
+        let (shop, _) = customer(bank, &public, "Shop", "98765 43210", 0);
+        let body = json!({ "url": url, "types": ["payment", "refund"] });
+        let create = || shop.ok("/v1/webhooks", &body);
+        let all =
+            thread::scope(|it| [(); 4].map(|()| it.spawn(create)).map(|it| it.join().unwrap()));
+        assert!(all.iter().all(|it| *it == all[0] && it["secret"].is_string()), "{all:?}");
+        let (key, _) = super::with_key(&shop, &["read", "manage"]);
+        let same = key.ok("/v1/webhooks", &json!({ "url": url, "types": ["refund", "payment"] }));
+        assert_eq!((&same["id"], same.get("secret")), (&all[0]["id"], None));
+        assert_ne!(shop.ok("/v1/webhooks", &json!({ "url": url }))["id"], same["id"]);
+        let removed = shop.ok(&format!("/v1/webhooks/{}/remove", text(&same["id"])), &json!({}));
+        assert_eq!(removed["status"], "removed");
+        assert_ne!(create()["id"], same["id"]);
+    });
+    tested.await;
+    gateway.stop().await;
+}
