@@ -107,6 +107,14 @@ async fn every_subject_of_a_rich_feed_can_be_fetched_and_every_expiry_is_announc
                 );
             }
         }
+        for (step, body) in [("capture", json!({ "amount_minor": 30 })), ("cancel", json!({}))] {
+            let new = json!({ "amount_minor": 50, "capture_method": "manual" });
+            let path = format!("/v1/orders/{}", text(&post(&shop.api, "/v1/orders", new)["id"]));
+            post(&asha.api, &format!("{path}/pay"), json!({}));
+            if post(&shop.api, &format!("{path}/{step}"), body)["status"] == "paid" {
+                post(&shop.api, &format!("{path}/refunds"), json!({}));
+            }
+        }
         let mandate = delegate(&asha, &ravi, &caps(500, 900));
         assert_eq!(
             [100, 600].map(|it| pay(&ravi.api, &order(Some(&mandate), &shop.account, it)).0),
