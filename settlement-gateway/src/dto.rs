@@ -33,6 +33,7 @@ pub mod limits;
 pub(crate) mod mandates;
 pub(crate) mod orders;
 pub mod passkeys;
+pub(crate) mod payment_links;
 pub mod payments;
 pub(crate) mod refunds;
 pub mod risk;

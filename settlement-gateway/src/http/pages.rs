@@ -1,4 +1,4 @@
-//! Web apps embedded in the binary: the back office and the customer portal.
+//! Web apps embedded in the binary: the back office, the customer portal and the checkout.
 
 use super::passkeys::ListenerState;
 use crate::dto::crashes::Report;
@@ -15,6 +15,7 @@ use include_dir::include_dir;
 use std::sync::Arc;
 
 pub(crate) static BACK_OFFICE: Page = Page(include_dir!("$CARGO_MANIFEST_DIR/desk"));
+pub(crate) static CHECKOUT: Page = Page(include_dir!("$CARGO_MANIFEST_DIR/checkout"));
 pub(crate) static CUSTOMER_PORTAL: Page = Page(include_dir!("$CARGO_MANIFEST_DIR/counter"));
 /// Files shared by the back office and the customer portal, for login, API requests and preserving
 /// form input.
@@ -42,7 +43,7 @@ pub(crate) async fn report<D: ListenerState>(
     Json(Done {})
 }
 
-fn serve_file(page: &'static Page, name: &str) -> Result<Response, Problem> {
+pub(crate) fn serve_file(page: &'static Page, name: &str) -> Result<Response, Problem> {
     let bytes = page.file(name).ok_or_else(|| Problem::not_found("the page has no such file"))?;
     let headers = [(header::CONTENT_TYPE, kind(name)), (header::CACHE_CONTROL, "no-cache")];
     Ok((headers, bytes).into_response())
@@ -60,7 +61,7 @@ mod tests {
         let listed = list.lines().filter_map(|line| Some(line.split_once(": { name:")?.0.trim()));
         let mut listed: Vec<&str> = listed.collect();
         listed[1..].sort_unstable();
-        for page in [&WALLET, &CUSTOMER_PORTAL] {
+        for page in [&WALLET, &CUSTOMER_PORTAL, &CHECKOUT] {
             let languages = page.languages();
             assert_eq!(languages.iter().map(|(tag, _)| *tag).collect::<Vec<_>>(), listed);
             for (tag, words) in &languages[1..] {

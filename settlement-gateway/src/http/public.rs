@@ -5,6 +5,7 @@
 
 mod account;
 mod android_app;
+mod checkout;
 mod cors;
 mod couriers;
 mod customer_api;
@@ -145,6 +146,7 @@ pub(crate) fn router(public: Arc<PublicListener>) -> Router {
         .route("/.well-known/assetlinks.json", get(android_app::asset_links))
         .route("/v1/link", get(open_link))
         .merge(phones)
+        .merge(checkout::pages())
         .merge(super::event_stream::routes(&public.app, super::event_stream::ListenerKind::Public))
         .merge(customer_api::router(&public))
         .fallback(|| async { Problem::not_found("page not found: go to the home page") })

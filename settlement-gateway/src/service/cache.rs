@@ -37,6 +37,8 @@ const REFUSALS_PER_HOUR: NonZeroU32 = NonZeroU32::new(30).unwrap();
 /// Gateway-wide rate limit on sign-ups from legacy apps. Each can open an account, which
 /// permanently grows the ledger's event log.
 const SIGN_UPS_PER_HOUR: NonZeroU32 = NonZeroU32::new(1_000).unwrap();
+/// Rate limit on a payment link's orders. Anybody can create them, and each one grows the journal.
+const LINK_ORDERS_PER_MINUTE: NonZeroU32 = NonZeroU32::new(120).unwrap();
 /// TTL of an account's cached running totals. They are recomputed after this long without use.
 const TOTALS_TTL: Duration = Duration::from_secs(30 * 86_400);
 
@@ -101,6 +103,7 @@ pub(crate) struct CustomerCache {
     /// they were summed.
     pub(crate) totals: TtlCache<CustomerId, Totals>,
     sign_ups: Limiter,
+    link_orders: Limiter,
     refusals: Limiter,
     receipts: Limiter,
     lookups: Limiter,
@@ -130,6 +133,7 @@ impl CustomerCache {
             account_locks: Default::default(),
             contact_lock: tokio::sync::Mutex::default(),
             totals: TtlCache::new(TOTALS_TTL, clock),
+            link_orders: limiter(Quota::per_minute(LINK_ORDERS_PER_MINUTE)),
             sign_ups: limiter(Quota::per_hour(SIGN_UPS_PER_HOUR)),
             refusals,
             receipts: limiter(Quota::per_minute(RECEIPTS_PER_MINUTE)),
@@ -150,6 +154,11 @@ impl CustomerCache {
             who,
             "you have requested too many receipts: try again in a minute",
         )
+    }
+
+    /// Fails if the payment link has exceeded the rate limit on new orders.
+    pub(crate) fn check_link_order_rate(&self, link: &str) -> Result<(), Problem> {
+        check_rate(&self.link_orders, link, "this payment link is busy: try again in a moment")
     }
 
     /// Fails if the sign-up rate limit is exceeded.

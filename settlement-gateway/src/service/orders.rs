@@ -1,8 +1,10 @@
 //! Orders: the merchant's endpoints (docs/reference/orders.md). Their state machine is
 //! [`order_log`].
 
+pub(crate) mod checkout;
 pub(crate) mod create;
 pub(crate) mod expiry;
+pub(crate) mod links;
 pub(crate) mod list;
 pub(crate) mod pay;
 mod refunds;

@@ -135,6 +135,7 @@ pub(crate) static CUSTOMER_COMMANDS: LazyLock<Vec<Command<CurrentCustomer>>> =
                 vec![mandates::commands(), super::events::family::digest::commands()],
             ),
             ("Orders", vec![orders::commands()]),
+            ("Payment links", vec![orders::links::commands()]),
             ("Vouchers", vec![customer_issued::commands()]),
             ("Reports", vec![consents::commands(), views::commands()]),
             (

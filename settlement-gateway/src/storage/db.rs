@@ -40,6 +40,7 @@ pub(crate) mod notes;
 pub(crate) mod orders;
 pub(crate) mod passkeys;
 pub(crate) mod payment_approvals;
+pub(crate) mod payment_links;
 pub(crate) mod payments;
 pub(crate) mod projection;
 pub(crate) mod push;

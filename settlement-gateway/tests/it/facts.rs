@@ -1,6 +1,7 @@
 //! Safety state that is newer than the backup survives every kind of restore.
 
 mod aliases;
+mod payment_links;
 
 use crate::client::Api;
 use crate::command_line::{Process, connect, init, json, unused};

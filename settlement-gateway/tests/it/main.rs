@@ -7,6 +7,7 @@ mod android_app;
 mod api;
 mod brokers;
 mod cheats;
+mod checkout;
 mod clearing;
 mod client;
 mod clock;

@@ -7,6 +7,7 @@ mod accessible;
 mod audit;
 mod bench;
 mod chaos;
+mod checkout;
 mod clerks;
 mod customers;
 mod frames;

@@ -32,6 +32,7 @@ const API_DESCRIPTION: &str = "The API for a bank's customers, served on the pub
 /// Builds the routes of the customer API and the customer portal.
 pub(super) fn router(public: &Arc<PublicListener>) -> Router<Arc<PublicListener>> {
     let open = Routes::open()
+        .merge(super::checkout::api())
         .tag("Customers")
         .post("/v1/customers", "Apply for an account", logins::apply)
         .tag("Authentication")

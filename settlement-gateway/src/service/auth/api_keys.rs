@@ -58,7 +58,7 @@ pub(crate) fn customer_scopes((is_change, path): Route) -> RequiredScopes {
         }
         (true, _, "/v1/payments/{id}/refunds" | "/v1/orders/{id}/refunds") => Some(&[Refund]),
         (true, _, "/v1/orders/{id}/pay") => Some(&[PayOut]),
-        (true, "orders", _) => Some(&[TakePayments]),
+        (true, "orders" | "payment-links", _) => Some(&[TakePayments]),
         (true, "payments" | "requests" | "holds" | "vouchers", _) => Some(&[PayOut]),
         (true, ..) => None,
     }

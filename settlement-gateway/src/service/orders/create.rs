@@ -59,16 +59,12 @@ pub(crate) async fn create(
         return replay(app, order, &body).await;
     }
     let (amount_minor, details) = check(&body)?;
-    if body.currency.as_ref().is_some_and(|it| !it.eq_ignore_ascii_case(&currency.code())) {
-        let detail =
-            format!("this account is in {currency}: omit `currency`, or name another `account`");
-        return Err(Problem::conflict(detail).with_code("other-currency"));
-    }
+    check_currency(&body, currency)?;
     recovery_records::require_format(app, 4).await?;
     // The till must belong to the account.
     let till =
         body.till.as_deref().map(|it| parse::<PaymentId>(it, "till")).transpose()?.map(|it| it.0);
-    let (id, now) = (order_id(app, key).await?, app.clock.micros());
+    let (id, now) = (secret_id(app, key).await?, app.clock.micros());
     let state = State {
         id,
         version: 0,
@@ -93,9 +89,9 @@ pub(crate) async fn create(
     };
     // The text is stored first, so that the order never appears without it.
     let fingerprint = details.fingerprint;
-    if app.with_db(move |db| DETAILS.add(db, &id, Some(account.0), details)).await?.fingerprint
-        != fingerprint
-    {
+    let stored = app.with_db(move |db| DETAILS.add(db, &id, Some(account.0), details)).await?;
+    // A link's orders all have the same text, so an interrupted creation must not block the key.
+    if stored.fingerprint != fingerprint && payment_link.is_none() {
         return Err(key_used("a different order"));
     }
     order_log::append(app, state).await?;
@@ -129,9 +125,9 @@ async fn replay(app: &Service, order: Order, body: &NewOrder) -> Result<Order, P
     Ok(order)
 }
 
-/// Derives an order's ID with a secret of the bank's. It cannot be guessed from a predictable
+/// Derives an order's or link's ID with a secret of the bank's. It cannot be guessed from a predictable
 /// idempotency key, and is the same after a restore that lost the order.
-async fn order_id(app: &Service, key: Id) -> Result<Id, Problem> {
+pub(super) async fn secret_id(app: &Service, key: Id) -> Result<Id, Problem> {
     with_keys(app, move |keys| {
         let sealing =
             keys.sealing.first().ok_or_else(|| Problem::internal("the bank has no sealing key"))?;
@@ -154,13 +150,8 @@ pub(crate) fn check(body: &NewOrder) -> Result<(u64, Details), Problem> {
     let url = |text: &Option<String>, field| {
         text.as_deref().map(|it| validate::return_url(it, field)).transpose()
     };
-    // Absent fields are left out, so that adding a field to the API does not change fingerprints.
-    let mut request = json!(body);
-    if let Value::Object(fields) = &mut request {
-        fields.retain(|_, it| !it.is_null());
-    }
     let details = Details {
-        fingerprint: Some(derive_id(&[b"request", request.to_string().as_bytes()])),
+        fingerprint: Some(fingerprint(json!(body))),
         reference: line(&body.reference, "reference", REFERENCE_BYTES_MAX)?,
         description: line(&body.description, "description", DESCRIPTION_BYTES_MAX)?,
         items: items(&body.items).map_err(|it| it.with_code("items"))?,
@@ -169,6 +160,23 @@ pub(crate) fn check(body: &NewOrder) -> Result<(u64, Details), Problem> {
         cancel_url: url(&body.cancel_url, "cancel_url")?,
     };
     Ok((total(body).map_err(|it| it.with_code("amount"))?, details))
+}
+
+pub(super) fn check_currency(body: &NewOrder, currency: Currency) -> Result<(), Problem> {
+    if body.currency.as_ref().is_some_and(|it| !it.eq_ignore_ascii_case(&currency.code())) {
+        let detail =
+            format!("this account is in {currency}: omit `currency`, or name another `account`");
+        return Err(Problem::conflict(detail).with_code("other-currency"));
+    }
+    Ok(())
+}
+
+pub(super) fn fingerprint(mut request: Value) -> Id {
+    // Absent fields are left out, so that adding a field to the API does not change fingerprints.
+    if let Value::Object(fields) = &mut request {
+        fields.retain(|_, it| !it.is_null());
+    }
+    derive_id(&[b"request", request.to_string().as_bytes()])
 }
 
 fn items(items: &[OrderItem]) -> Result<Vec<OrderItem>, Problem> {
@@ -194,7 +202,7 @@ fn total(body: &NewOrder) -> Result<u64, Problem> {
     }
 }
 
-fn payment_methods(body: &NewOrder) -> Result<Vec<PaymentMethod>, Problem> {
+pub(super) fn payment_methods(body: &NewOrder) -> Result<Vec<PaymentMethod>, Problem> {
     let Some(methods) = &body.payment_methods else {
         return Ok(vec![PaymentMethod::Wallet, PaymentMethod::Qr, PaymentMethod::Account]);
     };

@@ -160,6 +160,10 @@ pub(crate) enum Fact {
     CashCorrected(DeferredCorrection),
     /// One version of an order.
     Order(Box<orders::State>),
+    /// A payment link takes no more payments.
+    LinkDeactivated {
+        link: Id,
+    },
 }
 
 /// The assignment of an account to a customer login.
@@ -210,6 +214,7 @@ impl Fact {
             Self::Closed { .. }
             | Self::ConsentEnded { .. }
             | Self::Erased { .. }
+            | Self::LinkDeactivated { .. }
             | Self::AliasClaimed(_)
             | Self::AliasRevoked { .. }
             | Self::DelegateKey(_)
@@ -243,6 +248,7 @@ impl Fact {
                 | Self::Order(_)
                 | Self::AliasClaimed(_)
                 | Self::TillCash { .. }
+                | Self::LinkDeactivated { .. }
                 | Self::CashCorrected(_)
                 | Self::TokensIssued { .. }
                 | Self::TokenSpent { .. }

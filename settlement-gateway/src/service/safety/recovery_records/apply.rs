@@ -5,6 +5,7 @@ use crate::dto::cash::CountAdjustment;
 use crate::storage::db::consents::purge_stmts;
 use crate::storage::db::delegate_keys::KEYS;
 use crate::storage::db::guardians::{self, Link};
+use crate::storage::db::payment_links::DEACTIVATED;
 use crate::storage::db::rows::SqlStatement;
 use crate::storage::db::vouchers::cancel_stmt;
 use crate::storage::db::{
@@ -38,6 +39,7 @@ impl Fact {
             Self::Closed { account, at } => vec![notes::close_account_stmt(&account, at)],
             Self::ConsentEnded { id } => purge_stmts(&id),
             Self::Erased { account } => Vec::from_iter(erase::schedule_stmt(db, &account)?),
+            Self::LinkDeactivated { link } => vec![DEACTIVATED.adding(&link, None, &true)?],
             Self::AliasClaimed(ref claim) => aliases::claim_stmts(claim)?,
             Self::AliasRevoked { alias } => aliases::revoke_stmts(&alias)?,
             Self::Switch { way, group, off_since } => {

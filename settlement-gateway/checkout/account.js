@@ -1,0 +1,85 @@
+// Paying from an account: log in, then confirm.
+
+import { TOKEN, ask, useAction, useResource } from "/checkout/api.js";
+import { Icon, Problem, Title, plain } from "/checkout/parts.js";
+import { logOut, pay, pendingAttempt } from "/checkout/payment.js";
+import { session } from "/checkout/storage.js";
+import { say } from "/checkout/words.js";
+import { passkeys } from "/login/passkeys.js";
+import { html, useRef, useState } from "/page/vendor/preact.js";
+import { where } from "/page/where.js";
+import { money } from "/page/words.js";
+
+/** @typedef {import("./api.js").OrderProps} OrderProps */
+
+const passkey = passkeys(ask, say);
+
+async function logIn(/** @type {string} */ order, /** @type {Promise<{ token: string }>} */ login) {
+  const { token } = await login;
+  logOut(order);
+  session.setItem(TOKEN, token);
+}
+
+/** @param {OrderProps & { redraw: () => void }} props */
+function Login({ order, redraw }) {
+  const form = useRef(null);
+  const { run, isBusy, error } = useAction();
+  const byPassword = () => logIn(order.id, ask("/v1/logins", Object.fromEntries(new FormData(form.current)))).then(redraw);
+  const byPasskey = () => logIn(order.id, passkey.logIn()).then(redraw);
+  return html`<${Title} text=${say("log-in-to", order)} /><form ref=${form} onSubmit=${run(byPassword)}>
+    <label>${say("phone")}
+      <input id="phone" name="phone" inputmode="email" autocomplete="username" autocapitalize="none" spellcheck=${false} required /></label>
+    <label>${say("password")}<input id="password" name="password" type="password" autocomplete="current-password" required /></label>
+    <${Problem} error=${error} /><button class="do" aria-disabled=${isBusy}>${say("log-in")}</button>
+    <${passkey.Offer}><button type="button" class="or" onClick=${run(byPasskey)}>${say("passkey")}</button></${passkey.Offer}></form>`;
+}
+
+/** @param {OrderProps & { redraw: () => void, action: ReturnType<typeof useAction> }} props */
+function Confirm({ order, refresh, redraw, action: { run, isBusy, error } }) {
+  /** @type {{ data?: { accounts: { account: string, number: string, name: string, currency: string, balance_minor: number }[] } }} */
+  const { data } = useResource("/v1/accounts");
+  const [chosen, choose] = useState("");
+  if (!data) return html`<p class="soft" role="status">${say("loading")}</p>`;
+  const accounts = data.accounts.filter((it) => it.currency === order.currency);
+  const pending = pendingAttempt(order.id);
+  const from = pending?.body.from ?? (chosen || accounts[0]?.account);
+  const isManual = order.capture_method === "manual";
+  const confirm = async () => pay(order.id, { from, place: order.asks_place ? await where() : undefined }).finally(refresh);
+  const leave = () => run(async () => logOut(order.id))().then(redraw);
+  return html`<${Title} text=${say("confirm")} /><form onSubmit=${run(confirm)}>
+    <fieldset class="methods" disabled=${Boolean(pending)}><legend class="unseen">${say("account")}</legend>
+      ${accounts.map((it) => html`<label class="method">
+        <input type="radio" name="from" checked=${it.account === from} onChange=${() => choose(it.account)} /><span><b>${plain(it.name)}</b>
+          <small>${say("balance", { digits: it.number.slice(-4), sum: money(it.balance_minor, it.currency) })}</small></span></label>`)}
+    </fieldset>
+    ${isManual && html`<p class="soft">${say("manual")}</p>`}
+    ${pending && !isBusy ? html`<p class="note" role="alert">${say("unclear")}</p>` : html`<${Problem} error=${error} />`}
+    ${from ? html`<button class="do sign" aria-disabled=${isBusy}>
+      ${say(isBusy ? "paying" : isManual ? "reserve" : "pay", { sum: money(order.amount_minor, order.currency) })}</button>`
+    : html`<p class="note" role="alert">${say("refused-other-currency")}</p>`}
+    <button type="button" class="or" onClick=${leave}>${say("log-out")}</button></form>`;
+}
+
+/** @param {OrderProps} props */
+export function Account(props) {
+  const [, redraw] = useState({});
+  const action = useAction();
+  // A successful payment logs out before the order is reloaded.
+  return html`<${session.getItem(TOKEN) || action.isBusy ? Confirm : Login} ...${props} action=${action} redraw=${() => redraw({})} />`;
+}
+
+/** The sandbox's test payers, which log in and pay like any customer. */
+export function TestPayers(/** @type {OrderProps} */ { order, refresh }) {
+  /** @type {{ data?: { payers: { outcome: string, login: string, password: string }[] } }} */
+  const { data } = useResource("/v1/sandbox/payers");
+  const { run, isBusy, error } = useAction();
+  const payAs = (/** @type {string} */ phone, /** @type {string} */ password) => async () => {
+    await logIn(order.id, ask("/v1/logins", { phone, password }));
+    const method = ["account", "wallet", "qr"].find((it) => order.payment_methods.includes(it));
+    await pay(order.id, { payment_method: method }).finally(() => logOut(order.id)).finally(refresh);
+  };
+  return html`<${Title} text=${say("test")} /><div class="methods">${data?.payers.map((it) => html`
+    <button class="method" aria-disabled=${isBusy} onClick=${run(payAs(it.login, it.password))}>
+      <span><b>${say(`test-${it.outcome}`)}</b><small>${it.login}</small></span><${Icon} name="next" /></button>`)}</div>
+    <${Problem} error=${error} />`;
+}

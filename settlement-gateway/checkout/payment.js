@@ -1,0 +1,59 @@
+// Pays an order from an account, and finds out whether an order's payment was made in this browser.
+
+import { TOKEN, ask } from "/checkout/api.js";
+import { progress, saveProgress, session } from "/checkout/storage.js";
+import { newKey, sendOnce } from "/page/once.js";
+import { useEffect, useState } from "/page/vendor/preact.js";
+
+/** @typedef {{ body: { from?: string }, key: string }} Attempt */
+
+/** The wallet leaves the ID of its payment here before it returns. */
+const WALLET_PAYMENT = "checkout.payment";
+const attemptKey = (/** @type {string} */ id) => `checkout.attempt.${id}`;
+let hasLostRace = false;
+
+/** @returns {Attempt | null} The request that was sent without a response, if any. */
+export const pendingAttempt = (/** @type {string} */ id) => JSON.parse(session.getItem(attemptKey(id)) || "null");
+
+export function logOut(/** @type {string} */ id) {
+  session.removeItem(attemptKey(id));
+  session.removeItem(TOKEN);
+}
+
+/** Pays the order, or repeats the pending attempt. */
+export async function pay(/** @type {string} */ id, body = {}) {
+  const { done, refused } = await sendOnce({
+    kept: pendingAttempt(id),
+    fresh: { body, key: newKey() },
+    keep: (attempt = null) => session.setItem(attemptKey(id), JSON.stringify(attempt)),
+    send: (/** @type {Attempt} */ { body, key }) => ask(`/v1/orders/${id}/pay`, body, key),
+  });
+  hasLostRace = /^order-(paid|authorized|processing)$/.test(/** @type {import("./api.js").Refusal} */ (refused)?.code ?? "");
+  if (refused) throw refused;
+  saveProgress(id, { payment: done.payment });
+  logOut(id);
+}
+
+/**
+ * Returns who made the order's current payment. A status alone proves nothing, because several people may have the page open.
+ * @param {import("./api.js").Order} [order]
+ * @returns {"self" | "other" | "unknown"}
+ */
+export function usePayer(order) {
+  const [, redraw] = useState({});
+  const isCurrent = (/** @type {string | null | undefined} */ id) => order?.payment_prefix && id?.startsWith(order.payment_prefix);
+  useEffect(() => {
+    if (!order || order.status === "open") {
+      hasLostRace = false;
+      return;
+    }
+    const payment = session.getItem(WALLET_PAYMENT);
+    if (payment && isCurrent(payment)) saveProgress(order.id, { payment });
+    // Repeating the request succeeds only for the account that paid.
+    if (pendingAttempt(order.id) && session.getItem(TOKEN)) pay(order.id).catch(() => {}).then(() => redraw({}));
+    else logOut(order.id);
+  }, [order]);
+  if (!order?.payment_prefix) return "unknown";
+  if ([progress(order.id).payment, session.getItem(WALLET_PAYMENT)].some(isCurrent)) return "self";
+  return hasLostRace ? "other" : "unknown";
+}

@@ -1,0 +1,84 @@
+//! The hosted checkout: its pages, and the API that they use without a login.
+//!
+//! Nothing here is limited by IP address, because many payers share one behind a carrier's NAT.
+
+use super::{PublicListener, PublicState};
+use crate::dto::payment_links::{Checkout, CheckoutLink, NewLinkOrder};
+use crate::http::pages::{CHECKOUT, serve_file};
+use crate::service::error::Problem;
+use crate::service::input::Body;
+use crate::service::orders::{self, checkout, links};
+use crate::service::{idempotency, secret};
+use axum::extract::{Path, State};
+use axum::handler::Handler;
+use axum::http::{HeaderMap, header};
+use axum::response::IntoResponse;
+use axum::routing::get;
+use axum::{Json, Router};
+use hundi_node::api::described::{Routes, describe_operation};
+use std::sync::Arc;
+
+/// Stricter than the wallet's: no WebAssembly, workers, other origins or Trusted Types policies.
+const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; \
+    connect-src 'self'; worker-src 'none'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; \
+    require-trusted-types-for 'script'; trusted-types 'none'";
+
+pub(super) fn api() -> Routes<Arc<PublicListener>> {
+    Routes::open()
+        .tag("Checkout")
+        .get("/v1/checkout/{id}", "Preview an order", show_order)
+        .get("/v1/checkout/links/{id}", "Preview a payment link", show_link)
+        .told(
+            true,
+            "/v1/checkout/links/{id}/orders",
+            "Create an order from a link",
+            |it, schemas| {
+                idempotency::describe(describe_operation::<Body<NewLinkOrder>, Json<Checkout>>(
+                    it, schemas,
+                ))
+            },
+            |request, state| Handler::call(start_order, request, state),
+        )
+}
+
+pub(super) fn pages() -> Router<Arc<PublicListener>> {
+    Router::new().route("/checkout/{*name}", get(page)).route("/pay/{*name}", get(page))
+}
+
+/// Serves a static file, or else the page itself, which explains an unknown ID in the payer's language.
+async fn page(Path(name): Path<String>) -> impl IntoResponse {
+    let is_file = [".js", ".css", ".json"].iter().any(|it| name.ends_with(it));
+    let headers = [
+        (header::CONTENT_SECURITY_POLICY, CONTENT_SECURITY_POLICY),
+        (header::X_FRAME_OPTIONS, "DENY"),
+    ];
+    (headers, serve_file(&CHECKOUT, if is_file { &name } else { "index.html" }))
+}
+
+async fn show_order(
+    State(public): PublicState,
+    Path(id): Path<String>,
+) -> Result<Json<Checkout>, Problem> {
+    checkout::view(&public.app, &orders::find(&public.app, &id).await?).await.map(Json)
+}
+
+async fn show_link(
+    State(public): PublicState,
+    Path(id): Path<String>,
+) -> Result<Json<CheckoutLink>, Problem> {
+    checkout::view_link(&public.app, &id).await.map(Json)
+}
+
+async fn start_order(
+    State(public): PublicState,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+    Body(body): Body<NewLinkOrder>,
+) -> Result<Json<Checkout>, Problem> {
+    let (app, random) = (&public.app, secret()?);
+    let key = headers.get(idempotency::HEADER).filter(|it| !it.is_empty());
+    let key = key.map_or(random.as_bytes(), |it| it.as_bytes());
+    let order =
+        links::redeem::start(app, &links::find(app, &id).await?, key, body.amount_minor).await?;
+    checkout::view(app, &order).await.map(Json)
+}

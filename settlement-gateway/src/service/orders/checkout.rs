@@ -1,0 +1,80 @@
+//! The payer's view of orders and payment links. Knowing the ID is enough to read it, so it omits
+//! metadata, accounts, and anything about other payers.
+
+use super::links::{self, redeem};
+use crate::base::payment_id::PaymentId;
+use crate::dto::orders::Failure;
+use crate::dto::payment_links::{Checkout, CheckoutLink, CheckoutMerchant, Purchase};
+use crate::service::error::Problem;
+use crate::service::{Service, risk};
+use crate::storage::db::notes;
+use crate::storage::db::orders::{Details, Id, Order, Source};
+use data_encoding::HEXLOWER;
+use hundi_journal::account::CustomerId;
+
+const PAYMENT_PREFIX_BYTES: usize = 6;
+
+pub(crate) async fn view(app: &Service, order: &Order) -> Result<Checkout, Problem> {
+    let (state, details) = (&order.state, &order.details);
+    let payment = state.live_payment();
+    let origin = app.public_url.as_deref().unwrap_or_default().trim_end_matches('/');
+    Ok(Checkout {
+        purchase: purchase(app, state.id, CustomerId(state.account), &state.currency, details)
+            .await?,
+        status: order.status(),
+        amount_minor: state.amount_minor,
+        captured_minor: state.captured_minor,
+        refunded_minor: order.refunded_minor(),
+        capture_method: state.capture_method,
+        payment_methods: state.payment_methods.clone(),
+        payment_method: payment.map(|it| it.method),
+        payment_prefix: payment.map(|it| match it.source {
+            Source::Hold { reference, .. } => HEXLOWER.encode(&reference[..PAYMENT_PREFIX_BYTES]),
+            Source::Offline { entry } => HEXLOWER.encode(&entry[..PAYMENT_PREFIX_BYTES]),
+        }),
+        payment_returned: !matches!(state.failure, None | Some(Failure::Funds | Failure::Refused)),
+        payment_link: state.payment_link.map(|it| PaymentId(it).to_string()),
+        expires_at: state.expires_at,
+        paid_at: state.paid_at,
+        success_url: details.success_url.clone(),
+        cancel_url: details.cancel_url.clone(),
+        wallet_url: format!("{origin}/#order={}", PaymentId(state.id)),
+        asks_place: risk::needs_location(app, Some(CustomerId(state.account))).await?,
+    })
+}
+
+pub(crate) async fn view_link(app: &Service, id: &str) -> Result<CheckoutLink, Problem> {
+    let link = links::find(app, id).await?;
+    Ok(CheckoutLink {
+        purchase: purchase(app, link.id, CustomerId(link.account), &link.currency, &link.details)
+            .await?,
+        status: redeem::status(app, &link).await?,
+        amount_minor: link.amount_minor,
+        amount_min_minor: link.amount_min_minor,
+        amount_max_minor: link.amount_max_minor,
+    })
+}
+
+async fn purchase(
+    app: &Service,
+    id: Id,
+    account: CustomerId,
+    currency: &str,
+    details: &Details,
+) -> Result<Purchase, Problem> {
+    let merchant = app.with_db(move |db| {
+        let name = db.account(&account)?.map(|it| it.name).unwrap_or_default();
+        Ok(CheckoutMerchant { name, is_verified: notes::shop_verified_at(db, &account)?.is_some() })
+    });
+    Ok(Purchase {
+        id: PaymentId(id).to_string(),
+        bank: app.state.bank_name.clone(),
+        merchant: merchant.await?,
+        currency: currency.to_owned(),
+        reference: details.reference.clone(),
+        description: details.description.clone(),
+        items: details.items.clone(),
+        now_ms: app.clock.millis(),
+        is_sandbox: app.state.config.is_sandbox,
+    })
+}

@@ -1,0 +1,172 @@
+//! Creates orders from a payment link, for payers who have not logged in.
+//!
+//! The orders of a single-use link are numbered, and the next one is created only after the last
+//! was cancelled or has expired, which is final. The journal accepts each number once, so at most
+//! one order is ever paid, also across gateways and restores.
+
+use crate::dto::orders::{NewOrder, OrderStatus};
+use crate::dto::payment_links::PaymentLinkStatus as Status;
+use crate::service::Service;
+use crate::service::current_customer::find_open_account;
+use crate::service::error::Problem;
+use crate::service::orders::{create, reload};
+use crate::service::posting::holds;
+use crate::service::posting::order_log::{self, RETRIES_MAX, contended};
+use crate::service::posting::transfer::key_used;
+use crate::service::safety::projection;
+use crate::storage::db::Database;
+use crate::storage::db::orders::{Id, KEYS, Order, derive_id};
+use crate::storage::db::payment_links::{DEACTIVATED, Link};
+use crate::storage::journal::StoreError;
+use hundi_journal::account::CustomerId;
+use hundi_journal::hold::Actor;
+use hundi_ledger::money::Amount;
+use hundi_node::money::parse_currency;
+
+const ORDER_SECONDS: u64 = 30 * 60;
+
+pub(crate) async fn status(app: &Service, link: &Link) -> Result<Status, Problem> {
+    let (_, last) = last_order(app, link).await?;
+    status_with(app, link, last.as_ref()).await
+}
+
+/// Returns an order for the payer. A reusable link has one order per idempotency `key`. Payers of a
+/// single-use link share one order, which is replaced if somebody chooses another amount.
+pub(crate) async fn start(
+    app: &Service,
+    link: &Link,
+    key: &[u8],
+    chosen: Option<u64>,
+) -> Result<Order, Problem> {
+    let (amount, key) = (amount(link, chosen)?, derive_id(&[b"link order", &link.id, key]));
+    for _ in 0..RETRIES_MAX {
+        if let Some(order) = create::find_by_key(app, key).await? {
+            let is_same = order.state.amount_minor == amount;
+            return is_same.then_some(order).ok_or_else(|| key_used("an order of another amount"));
+        }
+        let (count, last) = last_order(app, link).await?;
+        require_active(status_with(app, link, last.as_ref()).await?)?;
+        let open = last.filter(|it| it.state.status == OrderStatus::Open);
+        if let Some(order) = open.as_ref().filter(|it| it.state.amount_minor == amount) {
+            return Ok(order.clone());
+        }
+        app.cache.check_link_order_rate(&CustomerId(link.id).to_string())?;
+        if let Some(order) = open {
+            cancel_if_open(app, order).await?;
+            continue;
+        }
+        let key = if link.single_use { numbered_key(&link.id, count) } else { key };
+        match create_order(app, link, key, amount).await {
+            // A concurrent deactivation may have missed this order.
+            Ok(order) if is_inactive(app, link).await? => return cancel_if_open(app, order).await,
+            Ok(order) if order.state.amount_minor == amount => return Ok(order),
+            Err(problem) if !problem.has_code("key-used") => return Err(problem),
+            _ => {}
+        }
+    }
+    Err(contended())
+}
+
+/// Cancels an order, unless a payment arrives first.
+pub(super) async fn cancel_if_open(app: &Service, mut order: Order) -> Result<Order, Problem> {
+    for _ in 0..RETRIES_MAX {
+        if order.state.status != OrderStatus::Open {
+            return Ok(order);
+        }
+        order_log::void(app, &order.state, Actor::Account(CustomerId(order.state.account))).await?;
+        order = reload(app, order.state.id).await?;
+    }
+    Err(contended())
+}
+
+fn amount(link: &Link, chosen: Option<u64>) -> Result<u64, Problem> {
+    let min = link.amount_minor.or(link.amount_min_minor).unwrap_or(1);
+    let max = link.amount_minor.or(link.amount_max_minor).unwrap_or(Amount::MAX.minor());
+    chosen.or(link.amount_minor).filter(|it| (min..=max).contains(it)).ok_or_else(|| {
+        let range = if min == max { min.to_string() } else { format!("from {min} to {max}") };
+        Problem::input(format!("for this link, `amount_minor` must be {range}")).with_code("amount")
+    })
+}
+
+async fn create_order(app: &Service, link: &Link, key: Id, amount: u64) -> Result<Order, Problem> {
+    let (details, deadline) = (link.details.clone(), now(app).await?.saturating_add(ORDER_SECONDS));
+    let body = NewOrder {
+        amount_minor: Some(amount),
+        reference: details.reference,
+        description: details.description,
+        items: details.items,
+        metadata: details.metadata,
+        expires_at: Some(link.expires_at.map_or(deadline, |it| it.min(deadline))),
+        capture_method: Some(link.capture_method),
+        payment_methods: Some(link.payment_methods.clone()),
+        success_url: details.success_url,
+        cancel_url: details.cancel_url,
+        till: link.till.clone(),
+        ..NewOrder::default()
+    };
+    let currency = parse_currency(&link.currency).map_err(Problem::internal)?;
+    create::create(app, (CustomerId(link.account), currency), key, body, Some(link.id)).await
+}
+
+async fn now(app: &Service) -> Result<u64, Problem> {
+    Ok(holds::bank_time(app).await?.max(app.clock.now()))
+}
+
+async fn status_with(app: &Service, link: &Link, last: Option<&Order>) -> Result<Status, Problem> {
+    Ok(match last.map(|it| &it.state) {
+        Some(state) if state.status == OrderStatus::Paid => Status::Completed,
+        _ if is_inactive(app, link).await? => Status::Inactive,
+        Some(state) if state.is_pending() => Status::Processing,
+        _ if link.expires_at.unwrap_or(u64::MAX) <= now(app).await? => Status::Expired,
+        _ => Status::Active,
+    })
+}
+
+async fn is_inactive(app: &Service, link: &Link) -> Result<bool, Problem> {
+    let id = link.id;
+    projection::catch_up(app).await?;
+    Ok(app.with_db(move |db| DEACTIVATED.get(db, &id)).await?.is_some()
+        || find_open_account(app, CustomerId(link.account)).await?.is_none())
+}
+
+fn require_active(status: Status) -> Result<(), Problem> {
+    let (code, detail) = match status {
+        Status::Active => return Ok(()),
+        Status::Processing => ("link-processing", "has a payment in progress: do not pay again"),
+        Status::Completed => {
+            ("link-completed", "has had its one payment: ask the shop for a new link")
+        }
+        Status::Inactive => ("link-inactive", "was deactivated: ask the shop for a new one"),
+        Status::Expired => ("link-expired", "has expired: ask the shop for a new one"),
+    };
+    Err(Problem::conflict(format!("this payment link {detail}")).with_code(code))
+}
+
+fn numbered_key(link: &Id, number: u64) -> Id {
+    derive_id(&[b"single-use link order", link, &number.to_be_bytes()])
+}
+
+/// Returns the number of a single-use link's orders, and the last of them.
+async fn last_order(app: &Service, link: &Link) -> Result<(u64, Option<Order>), Problem> {
+    if link.single_use {
+        let id = link.id;
+        projection::catch_up(app).await?;
+        // After a restore of the journal alone, the database knows orders that no longer exist.
+        for number in (0..app.with_db(move |db| count_orders(db, &id)).await?).rev() {
+            if let Some(order) = create::find_by_key(app, numbered_key(&id, number)).await? {
+                return Ok((number + 1, Some(order)));
+            }
+        }
+    }
+    Ok((0, None))
+}
+
+/// Finds the first unused number by exponential search.
+fn count_orders(db: &dyn Database, link: &Id) -> Result<u64, StoreError> {
+    let (mut count, mut step) = (0, 1);
+    while step > 0 {
+        let exists = KEYS.get(db, &numbered_key(link, count + step - 1))?.is_some();
+        (count, step) = if exists { (count + step, step * 2) } else { (count, step / 2) };
+    }
+    Ok(count)
+}
