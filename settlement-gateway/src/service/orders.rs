@@ -8,6 +8,7 @@ pub(crate) mod links;
 pub(crate) mod list;
 pub(crate) mod pay;
 mod refunds;
+pub(crate) mod tills;
 
 use crate::base::payment_id::PaymentId;
 use crate::dto::orders::{CaptureOrder, Failure, OrderResponse, OrderStatus, PaymentError};
@@ -37,6 +38,7 @@ pub(crate) fn commands() -> Vec<Command> {
         pay::command(),
     ];
     all.extend(refunds::commands());
+    all.extend(tills::commands());
     all
 }
 

@@ -13,6 +13,7 @@ pub(crate) mod order_payment;
 pub(crate) mod pay;
 pub(crate) mod payees;
 pub(crate) mod payment_codes;
+pub(crate) mod phone_sales;
 pub(crate) mod receipt_codes;
 pub(crate) mod refunds;
 pub(crate) mod requests;

@@ -3,6 +3,8 @@
 pub(crate) mod auditor_workbook;
 pub(crate) mod consents;
 pub(crate) mod journal;
+pub(crate) mod later_events;
 pub(crate) mod reconciliation;
+pub(crate) mod settlements;
 pub(crate) mod statements;
 pub(crate) mod views;

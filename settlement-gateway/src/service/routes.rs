@@ -23,7 +23,7 @@ use super::payments::{
     split_bills, sweep_rules,
 };
 use super::posting::{holds, kill_switches};
-use super::reports::{auditor_workbook, consents, journal, reconciliation, views};
+use super::reports::{auditor_workbook, consents, journal, reconciliation, settlements, views};
 use super::risk;
 use super::system::{clock, crashes, resume, status, upgrade};
 use super::vouchers::{self, customer_issued};
@@ -137,7 +137,7 @@ pub(crate) static CUSTOMER_COMMANDS: LazyLock<Vec<Command<CurrentCustomer>>> =
             ("Orders", vec![orders::commands()]),
             ("Payment links", vec![orders::links::commands()]),
             ("Vouchers", vec![customer_issued::commands()]),
-            ("Reports", vec![consents::commands(), views::commands()]),
+            ("Reports", vec![consents::commands(), settlements::commands(), views::commands()]),
             (
                 "Events",
                 vec![

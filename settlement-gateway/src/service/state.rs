@@ -5,6 +5,7 @@ use super::accounts::{day_close, recovered};
 use super::auth::passkeys::Passkeys;
 use super::auth::passwords::Passwords;
 use super::offline::uploads;
+use super::reports::later_events::LaterEventsCache;
 use super::system::crashes;
 use crate::base::rescan::DirtyRows;
 use crate::config;
@@ -29,6 +30,7 @@ pub(crate) struct ServiceState {
     /// concurrent request cannot overwrite a pause set by the bank.
     pub(super) pause_lock: tokio::sync::Mutex<()>,
     pub(super) days: day_close::DayCache,
+    pub(super) later_events: LaterEventsCache,
     pub(super) owners: Mutex<DeviceOwners>,
     pub(crate) dirty_webhooks: DirtyRows,
     /// Customers whose sweep rules (automatic transfers between their own accounts) need
@@ -53,6 +55,7 @@ impl ServiceState {
             generation: AtomicU64::new(0),
             pause_lock: tokio::sync::Mutex::default(),
             days: day_close::DayCache::default(),
+            later_events: LaterEventsCache::default(),
             owners: Mutex::default(),
             dirty_webhooks: DirtyRows::default(),
             dirty_rules: DirtyRows::default(),

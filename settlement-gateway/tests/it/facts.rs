@@ -2,6 +2,7 @@
 
 mod aliases;
 mod payment_links;
+mod settlements;
 
 use crate::client::Api;
 use crate::command_line::{Process, connect, init, json, unused};

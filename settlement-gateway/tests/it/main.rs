@@ -54,6 +54,7 @@ mod risk;
 mod roles;
 mod sandbox;
 mod scrape;
+mod settlements;
 mod softhsm;
 mod statements;
 mod stuck;

@@ -19,7 +19,7 @@ use crate::service::offline::grants::freeze_lost;
 use crate::service::offline::{integrity, limits, supervised};
 use crate::service::payments::activity::{MovementSnapshot, list_movements};
 use crate::service::payments::contacts::CONTACTS_MAX;
-use crate::service::payments::{list, payment_codes, requests};
+use crate::service::payments::{list, payment_codes, phone_sales, requests};
 use crate::service::policy::via::{self, LabelledPayments};
 use crate::service::posting::kill_switches;
 use crate::service::vouchers::redeem;
@@ -35,7 +35,9 @@ use hundi_api::people::{Account, Contact, Contacts, PushStatus, SignedQuery};
 use hundi_journal::account::{Account as JournalAccount, CustomerId};
 use hundi_ledger::ask::DeviceRequest;
 use hundi_ledger::id::{AuthorId, Serial, Signature};
+use serde::Serialize;
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 
 /// Maximum length of a saved payee's payment link, in bytes: twice the longest link that is printed
 /// as a QR code.
@@ -131,16 +133,28 @@ pub(super) async fn account(
     account_response(&public, author, customer).await
 }
 
+/// An account's payments, as one of its phones sees them.
+#[derive(Serialize)]
+pub(super) struct PhonePayments {
+    #[serde(flatten)]
+    page: LabelledPayments,
+    /// With several phones: by ID, the incoming payments that an `other` phone took, or `none`.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    elsewhere: BTreeMap<String, &'static str>,
+}
+
 /// Lists the account's payments. The request's `about` field holds the filter, as a query string.
 pub(super) async fn payments(
     State(public): PublicState,
     Body(signed_query): Body<SignedQuery>,
-) -> Result<Json<LabelledPayments>, Problem> {
-    let (_, customer) = authenticate_device(&public, &signed_query).await?;
+) -> Result<Json<PhonePayments>, Problem> {
+    let (phone, customer) = authenticate_device(&public, &signed_query).await?;
     let wanted = query(signed_query.about.unwrap_or_default().as_bytes())?;
     let currency = load_account(&public, customer).await?.currency;
     let page = list::list_for_owner(&public.app, (customer, currency), wanted).await?;
-    via::label(&public.app, page).await.map(Json)
+    let elsewhere =
+        phone_sales::taken_elsewhere(&public.app, (customer, phone.key), &page.payments).await?;
+    Ok(Json(PhonePayments { page: via::label(&public.app, page).await?, elsewhere }))
 }
 
 /// Lists the pending payment requests addressed to the account.

@@ -5,6 +5,7 @@
 pub(crate) mod logins;
 
 use super::{PublicListener, PublicState};
+use crate::dto::settlements::AccountQuery;
 use crate::http::extract::ProblemBody;
 use crate::http::passkeys::{self, ListenerState};
 use crate::http::{dispatch, pages};
@@ -13,6 +14,7 @@ use crate::service::auth::{api_keys, customer_login};
 use crate::service::customers::{accounts, guardians};
 use crate::service::error::Problem;
 use crate::service::input::{QueryResult, query_params};
+use crate::service::reports::settlements;
 use crate::service::reports::statements::{self, StatementFile, StatementOptions};
 use crate::service::{Service, current_customer};
 use axum::extract::{Path, Request, State};
@@ -67,6 +69,7 @@ pub(super) fn router(public: &Arc<PublicListener>) -> Router<Arc<PublicListener>
         .post("/v1/logins/end", "Log out of all sessions", logins::log_out)
         .tag("Reports")
         .get("/v1/accounts/{id}/statements/{file}", "Download a statement", own_statement)
+        .get("/v1/settlements/{day}/export", "Download a settlement report as CSV", settlement)
         .get("/v1/wards/{id}/statements/{file}", "Download a ward's statement", ward_statement)
         .behind(|all| {
             all.route_layer(middleware::from_fn_with_state(Arc::clone(public), authorise))
@@ -125,6 +128,15 @@ async fn own_statement(
         query_params(reader)?,
     )
     .await
+}
+
+async fn settlement(
+    State(public): PublicState,
+    Extension(me): Authenticated,
+    Path(day): Path<String>,
+    query: QueryResult<AccountQuery>,
+) -> Result<StatementFile, Problem> {
+    settlements::lines::export(&public.app, &me, &day, query_params(query)?).await
 }
 
 async fn ward_statement(

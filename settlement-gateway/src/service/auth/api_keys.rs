@@ -52,7 +52,7 @@ pub(crate) fn customer_scopes((is_change, path): Route) -> RequiredScopes {
         (_, "webhooks", _) => Some(&[Manage, Read]),
         (false, "keys" | "passkeys", _) => None,
         (false, ..) | (true, "payees", _) => Some(&[Read]),
-        (true, "aliases", _) => Some(&[TakePayments]),
+        (true, "aliases" | "tills", _) => Some(&[TakePayments]),
         (true, _, "/v1/requests" | "/v1/requests/{id}/withdraw" | "/v1/vouchers/take") => {
             Some(&[TakePayments])
         }

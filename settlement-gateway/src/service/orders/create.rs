@@ -61,7 +61,10 @@ pub(crate) async fn create(
     let (amount_minor, details) = check(&body)?;
     check_currency(&body, currency)?;
     recovery_records::require_format(app, 4).await?;
-    // The till must belong to the account.
+    // A link's till was checked when the link was created.
+    if let (Some(till), None) = (&body.till, payment_link) {
+        super::tills::require_active(app, account, till).await?;
+    }
     let till =
         body.till.as_deref().map(|it| parse::<PaymentId>(it, "till")).transpose()?.map(|it| it.0);
     let (id, now) = (secret_id(app, key).await?, app.clock.micros());

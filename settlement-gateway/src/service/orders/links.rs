@@ -107,7 +107,7 @@ async fn build(
         return Err(Problem::input(detail).with_code("payment-method"));
     }
     if let Some(till) = &body.till {
-        crate::service::parse::<PaymentId>(till, "till")?;
+        super::tills::require_active(app, *account, till).await?;
     }
     recovery_records::require_format(app, 4).await?;
     Ok(Link {

@@ -4,7 +4,7 @@
 use super::aliases::single_use;
 use super::execute::{self, transfer};
 use super::payees::Identified;
-use super::{contacts, payees, payment_codes};
+use super::{contacts, payees, payment_codes, phone_sales};
 use crate::base::alias_handle::Form;
 use crate::base::payment_id::PaymentId;
 use crate::dto::aliases::{FindPayee, PayeePreview};
@@ -263,6 +263,9 @@ async fn submit_payment(
         return Box::pin(single_use::pay(app, me, key, &paid)).await;
     }
     let done = transfer(app, me, &paid).await;
+    if let (Ok(done), Some(code), None) = (&done, &resolved_payee.request, sale) {
+        phone_sales::record_code(app, (to, code.payee.key), reference, done.review.is_some()).await;
+    }
     done.map_err(|refused| match &resolved_payee.request {
         Some(asked) if sale.is_some() && refused.has_code("key-used") => {
             payment_codes::already_paid_error(asked, app.clock.now())

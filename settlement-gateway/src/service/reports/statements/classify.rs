@@ -6,6 +6,7 @@ use crate::service::Service;
 use crate::service::accounts::recovered::RecoveryHistory;
 use crate::service::error::Problem;
 use crate::service::period::DateRange;
+use crate::service::safety::projection;
 use crate::storage::db::{holds, payments};
 use crate::storage::journal::AccountRow;
 use hundi_journal::account::{Account, CustomerId};
@@ -57,16 +58,21 @@ pub(crate) async fn read(
 ) -> Result<(Period, Vec<Class>), Problem> {
     let (currency, network, range) =
         (row.currency, app.network, days.to_timestamps(&app.state.config.zone));
+    let to = range.end.saturating_sub(1);
+    let known = app.state.later_events.nearest(own, to);
     let (movements, past) =
         app.bank.ask(move |bank| (bank.movements(own, currency), bank.past().clone())).await?;
     let read = app.with_journal(move |journal| {
-        let period = movements.between(range.start, range.end.saturating_sub(1));
+        let (period, later) = movements.between_skipping(range.start, to, known);
         let mut classifier = Classifier { own, past, network, escrows: BTreeMap::new() };
         let classes: Vec<Class> =
             period.movements.iter().map(|it| classifier.classify(it)).collect();
-        journal.sound().map(|()| (period, classes))
+        journal.sound().map(|()| (period, classes, later))
     });
-    let (period, mut classes) = read.await?;
+    let (period, mut classes, later) = read.await?;
+    app.state.later_events.insert(own, to, later);
+    // Refunds and orders reach the database from the journal.
+    projection::catch_up(app).await?;
     let devices: BTreeSet<_> =
         period.movements.iter().filter_map(|it| Some(device(&it.other?)?.key)).collect();
     let owners = app.bank.ask(move |bank| {

@@ -1,0 +1,156 @@
+//! Finds which of a shop's phones took a payment.
+//!
+//! The journal shows this for offline payments and single-use codes. For vouchers and for reusable
+//! codes that were paid online, only the database does.
+
+use super::payment_codes;
+use crate::base::delegate_mark;
+use crate::base::payment_id::PaymentId;
+use crate::dto::payments::Payment as ListedPayment;
+use crate::service::Service;
+use crate::service::error::Problem;
+use crate::service::posting::lookup::find_posted_in;
+use crate::storage::db::Database;
+use crate::storage::db::collections::Collection;
+use crate::storage::db::vouchers::REDEMPTIONS;
+use crate::storage::journal::StoreError;
+use hundi_journal::account::CustomerId;
+use hundi_journal::bank::Bank;
+use hundi_journal::hold::EscrowId;
+use hundi_journal::past::EventHistory;
+use hundi_ledger::id::{AuthorId, Hash, NetworkId, PublicKey};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// The phone whose reusable code was paid, by the reference that credits the shop.
+const CODE_PHONES: Collection<[u8; 32]> = Collection::of("reusable code phone");
+
+/// Returns an account's phones, and whether each is frozen.
+pub(crate) fn phones(bank: &Bank, account: CustomerId) -> BTreeMap<PublicKey, bool> {
+    let keys = bank.customers().get(&account).into_iter().flat_map(|it| &it.authors);
+    let own = keys.filter(|key| !delegate_mark::is_marked(bank, key));
+    own.filter_map(|key| Some((*key, bank.authors().get(key)?.freeze.is_some()))).collect()
+}
+
+/// Records an online payment of a reusable code. It costs a write, so accounts with one phone are
+/// skipped. A failure leaves the payment unassigned.
+pub(super) async fn record_code(
+    app: &Service,
+    (account, phone): (CustomerId, PublicKey),
+    reference: [u8; 16],
+    is_held: bool,
+) {
+    if !app.bank.ask(move |bank| phones(bank, account).len() > 1).await.unwrap_or(false) {
+        return;
+    }
+    let credit = if is_held { EscrowId::new(&reference, 0).sum() } else { reference };
+    let stored = app
+        .with_db(move |db| db.change(&[CODE_PHONES.adding(&credit, Some(account.0), &phone.0)?]));
+    if stored.await.is_err() {
+        tracing::warn!(payment = %PaymentId(reference), "cannot record the payment's till");
+    }
+}
+
+/// Labels the incoming payments that `phone` did not take: `other` if another phone did, otherwise
+/// `none`. Returns nothing unless the account has several phones in use.
+pub(crate) async fn taken_elsewhere(
+    app: &Service,
+    (account, phone): (CustomerId, PublicKey),
+    payments: &[ListedPayment],
+) -> Result<BTreeMap<String, &'static str>, Problem> {
+    let escrow = |it: &ListedPayment| EscrowId::of(&it.other_account.as_ref()?.parse().ok()?);
+    let sales = payments.iter().filter(|it| it.direction == "in" && it.kind == "payment");
+    let sales: Vec<_> = sales.map(|it| (it.id.clone(), escrow(it))).collect();
+    let mut labels = BTreeMap::new();
+    if sales.is_empty() {
+        return Ok(labels);
+    }
+    let (mut finder, db) = (PhoneFinder::new(app, account).await?, Arc::clone(&app.db));
+    finder.phones.retain(|_, is_frozen| !*is_frozen);
+    if finder.phones.len() < 2 {
+        return Ok(labels);
+    }
+    app.with_journal(move |journal| {
+        for (id, escrow) in sales {
+            let taker = finder.find(&*db, &id, escrow)?;
+            if taker != Some(phone) {
+                labels.insert(id, if taker.is_some() { "other" } else { "none" });
+            }
+        }
+        journal.sound().map(|()| labels)
+    })
+    .await
+}
+
+pub(crate) struct PhoneFinder {
+    phones: BTreeMap<PublicKey, bool>,
+    past: EventHistory,
+    network: NetworkId,
+    /// The voucher sheets read so far, and the phone of each of their redemptions.
+    sheets: BTreeSet<EscrowId>,
+    vouchers: BTreeMap<[u8; 16], PublicKey>,
+}
+
+impl PhoneFinder {
+    pub(crate) async fn new(app: &Service, account: CustomerId) -> Result<Self, Problem> {
+        let (phones, past) =
+            app.bank.ask(move |bank| (phones(bank, account), bank.past().clone())).await?;
+        Ok(Self {
+            phones,
+            past,
+            network: app.network,
+            sheets: BTreeSet::new(),
+            vouchers: BTreeMap::new(),
+        })
+    }
+
+    /// Finds the phone of an online or offline payment, which came from `escrow` if it was held. Blocks.
+    pub(crate) fn find(
+        &mut self,
+        db: &dyn Database,
+        payment: &str,
+        escrow: Option<EscrowId>,
+    ) -> Result<Option<PublicKey>, StoreError> {
+        let found = match (payment.parse::<PaymentId>(), escrow) {
+            (Ok(PaymentId(id)), Some(sheet)) if id != sheet.sum() => {
+                self.of_voucher(db, sheet, &id)?
+            }
+            (Ok(PaymentId(id)), _) if payment_codes::request(&id).is_some() => {
+                self.of_single_use_code(id)
+            }
+            (Ok(PaymentId(id)), _) if self.phones.len() > 1 => {
+                CODE_PHONES.get(db, &id)?.map(PublicKey)
+            }
+            _ => payment.parse().ok().and_then(|entry| self.of_entry(&entry)),
+        };
+        Ok(found.filter(|it| self.phones.contains_key(it)))
+    }
+
+    fn of_entry(&self, entry: &Hash) -> Option<PublicKey> {
+        Some(self.past.entry(&self.network, entry)?.opened?.payee().key)
+    }
+
+    fn of_single_use_code(&self, reference: [u8; 16]) -> Option<PublicKey> {
+        let amount = find_posted_in(&self.past, &self.network, reference)?.0.amount;
+        self.phones.keys().copied().find(|it| payment_codes::is_sale_of(&reference, it, amount))
+    }
+
+    fn of_voucher(
+        &mut self,
+        db: &dyn Database,
+        sheet: EscrowId,
+        reference: &[u8; 16],
+    ) -> Result<Option<PublicKey>, StoreError> {
+        if self.sheets.insert(sheet) {
+            self.vouchers.extend(
+                REDEMPTIONS.about(db, &sheet.account().0)?.into_iter().filter_map(|it| {
+                    Some((
+                        sheet.voucher(it.place),
+                        it.first?.1.device?.parse::<AuthorId>().ok()?.key,
+                    ))
+                }),
+            );
+        }
+        Ok(self.vouchers.get(reference).copied())
+    }
+}

@@ -1,0 +1,99 @@
+//! Decides which movements are sales or their refunds, and finds their order, till and payment method.
+
+use crate::base::payment_id::PaymentId;
+use crate::dto::orders::PaymentMethod;
+use crate::service::Service;
+use crate::service::error::Problem;
+use crate::service::orders::tills;
+use crate::service::payments::phone_sales::PhoneFinder;
+use crate::service::reports::consents::sibling_accounts;
+use crate::service::reports::statements::classify::{Class, Flow};
+use crate::storage::db::{Database, change_requests, orders};
+use crate::storage::journal::StoreError;
+use hundi_journal::account::CustomerId;
+use hundi_journal::hold::EscrowId;
+use hundi_journal::movements::Movement;
+use hundi_ledger::id::Hash;
+use std::sync::Arc;
+
+pub(super) struct Row {
+    pub(super) movement: Movement,
+    /// The sale that the movement pays or refunds.
+    pub(super) sale: Option<Sale>,
+}
+
+pub(super) struct Sale {
+    pub(super) payment: String,
+    pub(super) order: Option<[u8; 16]>,
+    pub(super) reference: Option<String>,
+    pub(super) till: Option<[u8; 16]>,
+    pub(super) method: &'static str,
+}
+
+pub(super) async fn attribute(
+    app: &Service,
+    account: CustomerId,
+    movements: Vec<(Movement, Class)>,
+) -> Result<Vec<Row>, Problem> {
+    let (mut phones, db) = (PhoneFinder::new(app, account).await?, Arc::clone(&app.db));
+    app.with_journal(move |journal| {
+        let (own, mut rows) =
+            (sibling_accounts(&*db, account)?, Vec::with_capacity(movements.len()));
+        for (movement, class) in movements {
+            rows.push(Row {
+                sale: find_sale(&*db, &mut phones, &own, &movement, class)?,
+                movement,
+            });
+        }
+        journal.sound().map(|()| rows)
+    })
+    .await
+}
+
+fn find_sale(
+    db: &dyn Database,
+    phones: &mut PhoneFinder,
+    own: &[CustomerId],
+    movement: &Movement,
+    class: Class,
+) -> Result<Option<Sale>, StoreError> {
+    if class.flow != Flow::Income || class.is_reimbursement {
+        return Ok(None);
+    }
+    let (payment, escrow) = (class.payment, movement.other.as_ref().and_then(EscrowId::of_ledger));
+    let order = match (escrow, payment.parse::<Hash>()) {
+        (Some(escrow), _) => orders::for_payment(db, &escrow.account().0)?,
+        (None, Ok(entry)) => orders::for_payment(db, &entry.0)?,
+        _ => None,
+    };
+    if let Some(orders::Order { state, details, .. }) = order {
+        let method = match escrow.and(state.payment).map(|it| it.method) {
+            Some(PaymentMethod::Wallet) => "wallet",
+            Some(PaymentMethod::Qr) => "qr",
+            Some(PaymentMethod::Account) => "account",
+            Some(PaymentMethod::Offline) | None => "offline",
+        };
+        return Ok(Some(Sale {
+            payment,
+            order: Some(state.id),
+            reference: details.reference,
+            till: state.till,
+            method,
+        }));
+    }
+    let till = phones.find(db, &payment, escrow)?.as_ref().map(tills::id_of_phone);
+    let method = match payment.parse() {
+        Err(_) => "offline",
+        Ok(PaymentId(id)) if escrow.is_some_and(|it| it.sum() != id) => "voucher",
+        Ok(_) if till.is_some() => "qr",
+        // Transfers between the owner's accounts, and those made by the bank's staff, are not sales.
+        Ok(PaymentId(id))
+            if class.party.is_some_and(|it| own.contains(&it))
+                || change_requests::exists(db, &id)? =>
+        {
+            return Ok(None);
+        }
+        Ok(_) => "account",
+    };
+    Ok(Some(Sale { payment, order: None, reference: None, till, method }))
+}
