@@ -19,6 +19,7 @@ import { Programs } from "/counter/programs.js";
 import { Request } from "/counter/request.js";
 import { Rules } from "/counter/rules.js";
 import { Send } from "/counter/send.js";
+import { Shop } from "/counter/shop/app.js";
 import { Statement } from "/counter/statement.js";
 import { Voucher } from "/counter/voucher.js";
 import { say, setZone, speak, switchLanguage } from "/counter/words.js";
@@ -42,6 +43,7 @@ const SCREENS = {
   payment: ({ of }) => html`<${Payment} key=${of} id=${of} />`,
   moved: ({ of }) => html`<${Moved} month=${of} />`,
   statement: ({ of }) => html`<${Statement} key=${of} ward=${of} />`,
+  shop: ({ of, month: id }) => html`<${Shop} tab=${of} id=${id} />`,
   move: () => html`<${Move} />`,
   contacts: ({ of, month: name }) => html`<${Contacts} key=${of} account=${of} name=${letters(name)} />`,
   devices: ({ of }) => html`<${Devices} author=${of} />`,

@@ -12,6 +12,9 @@ const answers = answersOf(ask);
 /** Forgets everything: money has moved, or somebody else comes. */
 export const forget = answers.clear;
 
+/** Reloads everything that is on the screen. */
+export const refresh = answers.forget;
+
 /** What is at a path now, with its `problem` in the reader's words. */
 export function useData(path) {
   const found = answers.useData(path, AGAIN_MS);

@@ -54,6 +54,7 @@ export function Home({ me: first }) {
     <${Wards} />
     <a class="more" href="#/moved">${say("moved")}</a>
     ${accounts.data?.accounts.length > 1 && html`<a class="more" href="#/rules">${say("rules")}</a>`}
+    <a class="more" href="#/shop">${say("shop-title")}</a>
     <a class="more" href="#/devices">${say("devices")}</a>
     <div class="actions pair"><a class="button do" href="#/pay" onClick=${() => beginAnew("pay")}>${say("pay")}</a><a class="button" href="#/ask" onClick=${() => beginAnew("ask")}>${say("ask")}</a>
       ${canMove && html`<a class="button" href="#/move" onClick=${() => beginAnew("move")}>${say("move")}</a>`}</div></main>`;
