@@ -13,15 +13,20 @@ import { date, day, has, money, say } from "/page/words.js";
 const LOGIN = "counter.login";
 
 /** Opens the counter; without a login it asks for one. */
-function open(login) {
+function open(login, hash = "") {
   sessionStorage.setItem(LOGIN, JSON.stringify(login));
-  location.assign("/counter");
+  location.assign(`/counter${hash}`);
 }
 
 /** For whoever the bank does not know by this phone. */
 export const LogIn = ({ own }) => (platform.isLoopback
   ? html`<a class="do" href="${own.origin}/counter" target="_blank" rel="noreferrer">${say("log-in-by-number")}</a>`
   : html`<button class="or" onClick=${() => open(null)}>${say("log-in-by-number")}</button>`);
+
+/** Opens the portal's merchant view. */
+export const ShopLink = ({ own, fail }) => (platform.isLoopback
+  ? html`<a class="text" href="${own.origin}/counter#/shop" target="_blank" rel="noreferrer">${say("shop-view")}</a>`
+  : html`<button class="text" onClick=${() => unlock().then(() => ask("/v1/logins/device", {})).then((it) => open(it, "#/shop"), fail)}>${say("shop-view")}</button>`);
 
 /** The account, its phones, and what has moved. The rest is at the bank's counter, which knows its owner by this phone. */
 export function Account({ own, go }) {

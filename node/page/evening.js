@@ -1,9 +1,10 @@
 // The evening: what the day has brought, beside the day before.
 
-import { html } from "/page/vendor/preact.js";
+import { html, useState } from "/page/vendor/preact.js";
+import { ShopLink } from "/page/account.js";
 import { Problem } from "/page/codes.js";
 import { Dock, Icon, Small, Sum } from "/page/parts.js";
-import { bankNow, dayOf, takings } from "/page/payment.js";
+import { bankNow, dayOf, ownTill, takings } from "/page/payment.js";
 import { useShare } from "/page/picture.js";
 import { restRequests } from "/page/sale.js";
 import { paidTowards } from "/page/voucher-sale.js";
@@ -25,8 +26,10 @@ export function Evening({ own, claims, list, balance, account, go }) {
   const now = bankNow(own);
   const [today, sum] = [dayOf(now), (minor) => money(minor, balance.currency)];
   const saleIds = new Map([...restRequests(), ...claims.map((it) => [it.id, it.sale?.id])]);
-  const sold = list.filter((it) => it.time >= today).map((it) => ({ ...it, sale: saleIds.get(it.claim ?? it.request) }));
-  const [all, before] = [sold, list.filter((it) => dayOf(it.time) === dayOf(today - 1))].map(takings);
+  const [shop, yesterday] = [list.filter((it) => it.time >= today), list.filter((it) => dayOf(it.time) === dayOf(today - 1))];
+  const till = ownTill(shop);
+  const sold = (till || shop).map((it) => ({ ...it, sale: saleIds.get(it.claim ?? it.request) }));
+  const [all, before] = [sold, ownTill(yesterday) || yesterday].map(takings);
   const earned = ({ settled, waits }) => settled + waits;
   const timeOf = ({ time }) => TIMES.find(([, ends]) => new Date(time * 1000).getHours() < ends)[0];
   const rows = TIMES.map(([name]) => [name, takings(sold.filter((it) => timeOf(it) === name))]).map(([name, it]) => [name, it.count, sum(earned(it) + it.returned)]);
@@ -35,6 +38,8 @@ export function Evening({ own, claims, list, balance, account, go }) {
   const sales = new Map(claims.filter((it) => it.time >= today && it.sale?.total > 0).map(({ sale }) => [sale.id, sale]));
   const change = [...sales.values()].reduce((minor, sale) => minor + Math.max(0, paidTowards(claims, sale) - sale.total), 0);
   if (change > 0) notes.push(say("sale-day-change", { sum: sum(change) }));
+  if (till) notes.unshift(say("whole-shop", { sum: sum(earned(takings(shop))) }));
+  const [refusal, setRefusal] = useState(null);
   const name = balance.name ?? account?.name ?? "hundi";
   const [share, problem] = useShare();
   const card = {
@@ -46,8 +51,9 @@ export function Evening({ own, claims, list, balance, account, go }) {
       <div class="days"><p><span>${say("this-day")}</span><${Sum} text=${sum(earned(all))} /></p><p><span>${say("yesterday")}</span><b>${sum(earned(before))}</b></p></div>
       <p>${say("sales")}: ${all.count}${all.returns > 0 && ` · ${say("refund")}: ${all.returns}`}</p></header>
     <div class="body"><ul class="times">${rows.map(([name, count, sum]) => html`<li><span>${say(name)}</span><${Tally} count=${count} /><b>${sum}</b></li>`)}</ul>
-      ${notes.map((text) => html`<p class="soft small">${text}</p>`)}<${Problem} text=${problem} />
-      <div class="links"><button class="text" onClick=${() => go("History")}>${say("history")}</button></div></div>
+      ${notes.map((text) => html`<p class="soft small">${text}</p>`)}<${Problem} text=${problem || refusal?.message} />
+      <div class="links"><button class="text" onClick=${() => go("History")}>${say("history")}</button>
+        ${account && html`<${ShopLink} own=${own} fail=${setRefusal} />`}</div></div>
     <${Dock}><${Small} icon="back" text=${say("back")} onClick=${() => go("Home")} />
       <button class="do" onClick=${() => share.card("hundi-day", card)}><${Icon} name="share" />${say("share-day")}</button></${Dock}></section>`;
 }

@@ -2,8 +2,8 @@
 
 import { html, useEffect, useMemo, useRef, useState } from "/page/vendor/preact.js";
 import { Bar, Dock, Row, Small } from "/page/parts.js";
-import { dayOf, findable, sureness, takings } from "/page/payment.js";
-import { day, money, say } from "/page/words.js";
+import { called, dayOf, memoOf, sureness, takings } from "/page/payment.js";
+import { day, decimals, money, say } from "/page/words.js";
 
 /** Rows that are drawn at once while somebody looks at their end; and while that is only near: a cheap phone draws so many between two frames. */
 const [ROWS, MORE] = [30, 2];
@@ -37,6 +37,10 @@ function byDay(payments) {
   }
   return days;
 }
+
+/** What people find a payment by. */
+const findable = (payment) =>
+  `${called(payment)} ${memoOf(payment)} ${money(payment.amount_minor, payment.currency)} ${payment.amount_minor / 10 ** decimals(payment.currency)}`.toLowerCase().normalize();
 
 /** Everything, newest first, a heading for each day with what came in. */
 export function History({ own, list: all, go }) {

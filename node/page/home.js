@@ -7,7 +7,7 @@ import { brought, table } from "/page/device.js";
 import { Keys, typed, useKeyboard } from "/page/keypad.js";
 import { toNext } from "/page/languages.js";
 import { Dock, Icon, Row, Seal, Small, Sum } from "/page/parts.js";
-import { bankNow, dayOf, takings } from "/page/payment.js";
+import { bankNow, dayOf, ownTill, takings } from "/page/payment.js";
 import { platform } from "/page/platform.js";
 import { spendable } from "/page/purse.js";
 import { begin } from "/page/sale.js";
@@ -82,9 +82,11 @@ export function Home(all) {
     }
   };
   const today = dayOf(bankNow(own));
-  const earned = useMemo(() => takings(list.filter((it) => it.time >= today)), [list, today]);
+  const sold = useMemo(() => list.filter((it) => it.time >= today), [list, today]);
+  const till = ownTill(sold);
+  const earned = useMemo(() => takings(till || sold), [sold]);
   const name = balance.name ?? account?.name ?? own?.bank ?? "hundi";
-  const evening = (earned.count > 0 || sells) && html`<button class="chip" onClick=${() => go("Evening")}>${say("today", { sum: money(earned.settled + earned.waits, currency) })}</button>`;
+  const evening = (earned.count > 0 || sells || till) && html`<button class="chip" onClick=${() => go("Evening")}>${say(till ? "this-till" : "today", { sum: money(earned.settled + earned.waits, currency) })}</button>`;
   const speakNext = async () => {
     await switchLanguage();
     go("Home", { keypad, kept: { text, memo } });

@@ -1,7 +1,7 @@
 // What a payment says of itself: who, how sure, and why.
 
 import { ownName } from "/page/people.js";
-import { date, decimals, has, money, say, sentence } from "/page/words.js";
+import { date, has, say, sentence } from "/page/words.js";
 
 /** Money that the bank has not heard of is urgent so long before it is too late, seconds. */
 const URGENT_S = 3 * 86_400;
@@ -87,9 +87,8 @@ export function why({ verdict, outcome, reason }) {
   return known ? say(known) : sentence(reason);
 }
 
-/** What people find a payment by. */
-export const findable = (payment) =>
-  `${called(payment)} ${memoOf(payment)} ${money(payment.amount_minor, payment.currency)} ${payment.amount_minor / 10 ** decimals(payment.currency)}`.toLowerCase().normalize();
+/** This phone's own payments, or false unless another phone of the shop took some. */
+export const ownTill = (payments) => payments.some((it) => it.elsewhere === "other") && payments.filter((it) => !it.elsewhere);
 
 /**
  * Earned with these payments, without what was given back: paid by the bank already, on its way there, and disputed. With how many

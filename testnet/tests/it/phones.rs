@@ -10,6 +10,7 @@ mod moments;
 mod notify;
 mod receipts;
 mod statements;
+mod tills;
 mod updates;
 mod village;
 mod vouchers;
