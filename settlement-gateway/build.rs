@@ -4,5 +4,6 @@ fn main() {
     println!("cargo::rerun-if-changed=checkout");
     println!("cargo::rerun-if-changed=counter");
     println!("cargo::rerun-if-changed=desk");
+    println!("cargo::rerun-if-changed=explorer");
     println!("cargo::rerun-if-changed=login");
 }

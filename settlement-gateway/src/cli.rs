@@ -249,8 +249,8 @@ pub(crate) fn execute(args: Args) -> Result<Report, Failure> {
         manual::write::<Args>(folder).map_err(Failure::lacks)?;
         return Ok(Report::new("", json!({ "folder": folder })));
     }
-    if let Command::Sandbox(args) = &args.command {
-        return sandbox::run(args);
+    if let Command::Sandbox(options) = &args.command {
+        return sandbox::run(options, args.json);
     }
     let json = args.json;
     let dir = match args.dir {

@@ -37,6 +37,7 @@ pub(crate) mod payment_links;
 pub mod payments;
 pub(crate) mod refunds;
 pub mod risk;
+pub mod sandbox;
 pub(crate) mod settlements;
 pub mod staff;
 pub mod status;

@@ -4,6 +4,7 @@ pub(crate) mod admin;
 pub(crate) mod compat;
 mod dispatch;
 mod event_stream;
+mod explorer;
 mod extract;
 mod middleware;
 mod pages;

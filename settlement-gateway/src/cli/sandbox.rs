@@ -1,6 +1,8 @@
 //! Sandbox command: a temporary bank with demo customers. It uses a temporary directory, listens
 //! only on loopback and reads no settings, so it cannot touch a real bank's books.
 
+mod merchant;
+
 use super::run::{build_failure, flag_setting, run_failure};
 use anyhow::{Context, anyhow};
 use clap::Args;
@@ -8,17 +10,18 @@ use hundi_gateway::app;
 use hundi_gateway::base::clock::Clock;
 use hundi_gateway::config::compat::CompatApi;
 use hundi_gateway::config::settings::Settings;
+use hundi_gateway::dto::sandbox::{PASSWORD, TestOutcome};
 use hundi_gateway::keys::{self, Membership};
 use hundi_ledger::id::BankNumber;
 use hundi_node::command_line::{Failure, Report, tell};
 use hundi_node::home::Home;
 use serde_json::{Value, json};
+use std::io::Write;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::oneshot;
 
-const PASSWORD: &str = "password123";
 /// Demo customers: login (before `@demo.com`), name, KYC tier and balance in rupees. Shops start at
 /// zero.
 const CUSTOMERS: [(&str, &str, u8, u64); 6] = [
@@ -70,11 +73,11 @@ fn parse_loopback(text: &str) -> Result<SocketAddr, &'static str> {
         .ok_or("sandbox passwords are public, so use a loopback address such as 127.0.0.1:8000")
 }
 
-pub(super) fn run(args: &SandboxArgs) -> Result<Report, Failure> {
+pub(super) fn run(args: &SandboxArgs, is_json: bool) -> Result<Report, Failure> {
     let runtime = hundi_node::runtime::start().map_err(Failure::lacks)?;
     let dir =
         tempfile::tempdir().context("cannot make a temporary directory").map_err(Failure::lacks)?;
-    let served = runtime.block_on(serve(args, dir.path().join("bank")));
+    let served = runtime.block_on(serve(args, is_json, dir.path().join("bank")));
     // Stop all tasks before the temporary directory is deleted.
     drop(runtime);
     served.map(|()| {
@@ -85,7 +88,7 @@ pub(super) fn run(args: &SandboxArgs) -> Result<Report, Failure> {
     })
 }
 
-async fn serve(args: &SandboxArgs, dir: PathBuf) -> Result<(), Failure> {
+async fn serve(args: &SandboxArgs, is_json: bool, dir: PathBuf) -> Result<(), Failure> {
     // Catch SIGHUP too, so that closing the terminal still deletes the temporary directory.
     let [interrupt, terminate, hangup] =
         [SignalKind::interrupt(), SignalKind::terminate(), SignalKind::hangup()]
@@ -104,6 +107,10 @@ async fn serve(args: &SandboxArgs, dir: PathBuf) -> Result<(), Failure> {
         ("public", args.people.to_string()),
         ("listen", "127.0.0.1:0".to_owned()),
         ("customer_webhook_networks", "127.0.0.0/8, ::1".to_owned()),
+        // A merchant's test suite sends requests much faster than a shop.
+        ("payments_per_minute", "6000".to_owned()),
+        ("requests_per_minute", "6000".to_owned()),
+        ("requests_per_hour", "360000".to_owned()),
         ("mdns", "false".to_owned()),
         ("profile", "demo".to_owned()),
     ];
@@ -133,8 +140,28 @@ async fn serve(args: &SandboxArgs, dir: PathBuf) -> Result<(), Failure> {
     let (compat, opening): (Vec<_>, _) = (application.earlier().collect(), application.opening());
     let seeding = tokio::task::spawn_blocking(move || {
         let invited = seed_demo_data(&bank, &public)?;
+        let api_key = merchant::seed(&bank, &public)?;
         opening.cancel();
-        tell(instructions((&bank.url, &public), has_wallet.then_some(invited), &compat, &dir));
+        let first_request = merchant::first_request(&public, &api_key);
+        // A compatibility API takes `/docs` without the slash.
+        let docs_url = format!("{public}/docs/");
+        let merchant_step = merchant::instructions(&first_request, &docs_url);
+        tell(instructions(
+            (&bank.url, &public),
+            has_wallet.then_some(invited),
+            &compat,
+            &dir,
+            merchant_step,
+        ));
+        if is_json {
+            let payers: Vec<_> = TestOutcome::ALL.iter().map(|it| it.payer()).collect();
+            let ready = json!({
+                "url": public, "admin_url": bank.url, "docs_url": docs_url, "dir": dir.to_string_lossy(),
+                "api_key": api_key, "first_request": first_request, "test_payers": payers,
+            });
+            // The sandbox keeps running if nobody reads its output.
+            drop(writeln!(std::io::stdout(), "{ready}"));
+        }
         anyhow::Ok(())
     });
     let until = async move {
@@ -177,9 +204,8 @@ impl DemoClient {
             .proxy(None)
             .http_status_as_error(false)
             .build();
-        let request = request
-            .header("authorization", format!("Bearer {}", self.token))
-            .header("idempotency-key", key);
+        let request = request.header("authorization", format!("Bearer {}", self.token));
+        let request = if key.is_empty() { request } else { request.header("idempotency-key", key) };
         let mut answer = request.content_type("application/json").send(body.to_string())?;
         let payload: Value = serde_json::from_slice(&answer.body_mut().read_to_vec()?)?;
         if answer.status().is_success() {
@@ -254,6 +280,7 @@ fn instructions(
     invited: Option<[String; 2]>,
     compat: &[(CompatApi, SocketAddr)],
     dir: &Path,
+    merchant_step: String,
 ) -> String {
     let wallets = invited.map_or(NO_WALLET.to_owned(), |[alice, chai]| {
         format!(
@@ -276,12 +303,12 @@ fn instructions(
         format!("Find that payment in the back office. Log in as clerk:\n   {admin_url}/desk"),
         wallets,
     ];
-    let last = format!(
+    let commands = format!(
         "Run commands in another terminal:\n   export HUNDI_GATEWAY_DIR={}\n   hundi-gateway account list\n   \
          hundi-gateway advance-clock 30d    # let a month pass",
         dir.display()
     );
-    let all = first.into_iter().chain(compat.iter().map(client)).chain([last]);
+    let all = first.into_iter().chain(compat.iter().map(client)).chain([commands, merchant_step]);
     let steps: String =
         (1..).zip(all).map(|(number, step): (u8, _)| format!("\n\n{number}. {step}")).collect();
     format!(

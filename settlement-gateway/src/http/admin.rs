@@ -105,6 +105,7 @@ pub(crate) fn router(shared: Arc<Service>) -> Router {
         .amend_schemas(super::statuses::describe)
         .finish::<ProblemBody>("hundi admin API", API_DESCRIPTION)
         .merge(backoffice::routes())
+        .merge(super::explorer::routes())
         .merge(event_stream::routes(&shared, event_stream::ListenerKind::Admin))
         .fallback(|| async {
             Problem::not_found("no such resource: docs/reference/routes.md lists them")

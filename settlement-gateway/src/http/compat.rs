@@ -48,14 +48,26 @@ pub(crate) fn delay_until_ready(routes: Router, opening: CancellationToken) -> R
 
 /// Adds a legacy API to the port of the gateway's own customer routes. The sandbox (demo bank) does
 /// this because legacy clients try the customer port first. The gateway's own routes take
-/// precedence, and browsers still get the web wallet at `/`.
+/// precedence, and browsers still get the web wallet at `/`. `/docs` describes the legacy API, and
+/// `/docs/` the gateway's own.
 pub(crate) fn share_public_listener(public_router: Router, listener: Router) -> Router {
     Router::new().fallback(move |request: Request| {
         let is_native = match request.uri().path() {
             "/" => request.headers().contains_key("sec-fetch-mode"),
-            path => ["/v1/", "/page/", "/sw.js", "/counter", "/login/", "/app/", "/.well-known/"]
-                .iter()
-                .any(|it| path.starts_with(it)),
+            path => [
+                "/v1/",
+                "/page/",
+                "/sw.js",
+                "/counter",
+                "/login/",
+                "/checkout/",
+                "/pay/",
+                "/docs/",
+                "/app/",
+                "/.well-known/",
+            ]
+            .iter()
+            .any(|it| path.starts_with(it)),
         };
         if is_native { public_router.clone() } else { listener.clone() }.oneshot(request)
     })

@@ -1,8 +1,9 @@
 //! Gateway administration: status, upgrades, resuming after a halt, crash reports and the sandbox
-//! clock.
+//! controls.
 
 pub(crate) mod clock;
 pub(crate) mod crashes;
 pub(crate) mod resume;
+pub(crate) mod sandbox;
 pub(crate) mod status;
 pub(crate) mod upgrade;

@@ -3,13 +3,15 @@
 use crate::client::Api;
 use crate::command_line::{connect, fails, json as run};
 use crate::events::text;
-use crate::gateway::{DAY, audited};
+use crate::gateway::{DAY, Running, audited, init};
 use crate::payapp::App;
 use rustix::process::{Pid, Signal, kill_process};
-use serde_json::json;
+use serde_json::{Value, json};
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
+
+const API_KEY: &str = "key-00000000000000000000000000000001-sandbox";
 
 /// Ends it when a test fails.
 struct Sandbox(Child);
@@ -101,4 +103,78 @@ fn a_sandbox_has_its_demo_customers_and_leaves_nothing_behind() {
     kill_process(Pid::from_child(&sandbox.0), Signal::HUP).unwrap();
     assert!(sandbox.0.wait().unwrap().success());
     assert_eq!(temporary.path().read_dir().unwrap().count(), 0);
+}
+
+#[test]
+fn test_payers_produce_their_outcomes_with_the_printed_key() {
+    let temporary = tempfile::tempdir().unwrap();
+    let mut command = Command::new(env!("CARGO_BIN_EXE_hundi-gateway"));
+    command
+        .args(["--json", "sandbox", "--public", "127.0.0.1:0", "--compat", "payapp"])
+        .env("TMPDIR", temporary.path());
+    let mut sandbox =
+        Sandbox(command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap());
+    let mut lines = BufReader::new(sandbox.0.stderr.take().unwrap()).lines().map(Result::unwrap);
+    let printed: Vec<_> =
+        lines.by_ref().take_while(|it| !it.contains("Try every request")).collect();
+    assert!(
+        printed.iter().all(|it| it.len() <= 80 || it.contains("HUNDI_GATEWAY_DIR")),
+        "{printed:#?}"
+    );
+    let ready = BufReader::new(sandbox.0.stdout.take().unwrap()).lines().next().unwrap().unwrap();
+    let ready: Value = serde_json::from_str(&ready).unwrap();
+    assert_eq!(ready["api_key"], API_KEY);
+    assert!(printed.contains(&format!("   export HUNDI_KEY={API_KEY}")));
+
+    let shop = Api::new(text(&ready["url"]).to_owned(), API_KEY.to_owned());
+    assert_eq!(shop.read("/v1/sandbox/payers")["payers"], ready["test_payers"]);
+    assert!(String::from_utf8(shop.download("/docs/")).unwrap().contains("swagger-ui"));
+    let [id, other] = ["a", "b"].map(|key| {
+        text(&shop.move_by(key, "/v1/orders", &json!({ "amount_minor": 25_000 })).1["id"])
+            .to_owned()
+    });
+    let pay = |id: &str, payer: &str| {
+        shop.post(&format!("/v1/sandbox/orders/{id}/pay"), &json!({ "payer": payer })).1
+    };
+    let release = || shop.post(&format!("/v1/sandbox/orders/{id}/release"), &json!({})).1;
+    assert_eq!(pay(&id, "insufficient_funds")["code"], "funds");
+    assert_eq!(pay(&id, "refused")["code"], "paused");
+    assert!(text(&pay(&id, "nobody")["detail"]).contains("insufficient_funds"));
+    assert_eq!(release()["code"], "no-review");
+    assert_eq!(pay(&id, "review")["status"], "processing");
+    let declined = shop.ok(&format!("/v1/sandbox/orders/{id}/decline"), &json!({}));
+    assert_eq!(
+        [&declined["status"], &declined["last_payment_error"]["code"]],
+        ["open", "declined"]
+    );
+    assert_eq!(pay(&id, "review")["status"], "processing");
+    assert_eq!(release()["status"], "paid");
+    let paid = pay(&other, "success");
+    assert_eq!(paid["status"], "paid");
+    assert_eq!(pay(&other, "success"), paid);
+    let bank = connect(Path::new(text(&ready["dir"])));
+    assert_eq!(bank.read("/v1/reviews")["reviews"], json!([]));
+    audited(&bank);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_real_gateway_has_docs_but_no_test_helpers() {
+    let dir = tempfile::tempdir().unwrap();
+    let (gateway, public) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
+    let checked = gateway.with(move |admin| {
+        assert_eq!(public.get("/v1/sandbox/payers").0, 404);
+        assert_eq!(public.post("/v1/sandbox/key", &json!({})).0, 404);
+        assert!(!public.read("/v1/openapi.json").to_string().contains("/v1/sandbox"));
+        assert_eq!(public.with_token(API_KEY).get("/v1/orders").0, 401);
+        for listener in [public, admin.with_token("")] {
+            for path in
+                ["/docs", "/docs/swagger-ui-bundle.js", "/docs/swagger-ui.css", "/docs/NOTICE"]
+            {
+                assert!(!listener.download(path).is_empty(), "{path}");
+            }
+            assert_eq!(listener.get("/docs/missing.js").0, 404);
+        }
+    });
+    checked.await;
+    gateway.stop().await;
 }

@@ -3,6 +3,7 @@
 //! The customer's identity always comes from the bearer token, never from the request body.
 
 pub(crate) mod logins;
+mod sandbox;
 
 use super::{PublicListener, PublicState};
 use crate::dto::settlements::AccountQuery;
@@ -27,7 +28,7 @@ use hundi_node::api::guard;
 use std::sync::Arc;
 
 /// Introduction to the OpenAPI document.
-const API_DESCRIPTION: &str = "The API for a bank's customers, served on the public listener. Log in first, then send the token with every \
+const API_DESCRIPTION: &str = "The API for a bank's customers and merchants. Send an API key, or the token from a login, with every \
     request as `Authorization: Bearer TOKEN`. Amounts are integers in minor currency units; times are Unix seconds. Requests that move \
     money take an `Idempotency-Key` header: repeating a request with the same key moves the money only once.";
 
@@ -74,6 +75,8 @@ pub(super) fn router(public: &Arc<PublicListener>) -> Router<Arc<PublicListener>
         .behind(|all| {
             all.route_layer(middleware::from_fn_with_state(Arc::clone(public), authorise))
         });
+    let open =
+        if public.app.state.config.is_sandbox { open.merge(sandbox::routes()) } else { open };
     let stall_guard = middleware::from_fn_with_state(
         Arc::clone(&public.app.monitor),
         crate::http::middleware::reject_if_store_stalled,
@@ -81,6 +84,7 @@ pub(super) fn router(public: &Arc<PublicListener>) -> Router<Arc<PublicListener>
     let all = open.behind(|all| all.route_layer(stall_guard)).merge(guarded);
     all.amend_schemas(crate::http::statuses::describe)
         .finish::<ProblemBody>("hundi customer API", API_DESCRIPTION)
+        .merge(crate::http::explorer::routes())
         .merge(pages::routes("/counter", &pages::CUSTOMER_PORTAL))
 }
 

@@ -216,6 +216,27 @@ async fn add<By: Caller>(Call { app, by, .. }: Call<By>, mut body: AddKey) -> Re
     Ok(Key { secret: Some(token), ..stored.await?.key })
 }
 
+/// Gives the sandbox's merchant a key with a fixed, public secret, so that examples and shops'
+/// settings work in every sandbox. Idempotent.
+pub(crate) async fn add_sandbox_key(app: &Service, merchant: &Customer) -> Result<String, Problem> {
+    let (id, made) = (CustomerId(1_u128.to_be_bytes()), app.clock.now());
+    let key = Key {
+        id: id.to_string(),
+        name: "Sandbox".to_owned(),
+        account: Some(merchant.account(None)?.0.to_string()),
+        rights: vec![Read, TakePayments, Refund, Manage],
+        made,
+        ends: made + LIFETIME.1,
+        old_ends: None,
+        used: None,
+        secret: None,
+    };
+    let (token, who) = (format!("{PREFIX}{id}-sandbox"), merchant.key.clone());
+    let stored = StoredApiKey { key, who, hash: hash(&token), old_hash: String::new() };
+    app.with_db(move |db| KEYS.add(db, &id.0, parse_holder_id(&stored.who), stored)).await?;
+    Ok(token)
+}
+
 /// Loads an API key by ID. Customers can only see their own keys.
 async fn find_key(
     app: &Service,

@@ -276,7 +276,10 @@ async fn release_approval_policy(
 
 /// Records a reviewer's decision. A decision on a dispute or flag can be revised; one on a held
 /// payment is final, because it moves money.
-async fn close(Call { app, at: id, number, .. }: Call, state: State) -> Result<Review, Problem> {
+pub(crate) async fn close(
+    Call { app, at: id, number, .. }: Call,
+    state: State,
+) -> Result<Review, Problem> {
     let review = load_review(&app, &id).await?;
     if review.matter == ReviewCause::Held {
         held_payments::decide(&app, &review, state == State::Cleared, Actor::Staff(number)).await?;

@@ -1,0 +1,76 @@
+//! The sandbox's test payers and API key.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// The password of every sandbox user.
+pub const PASSWORD: &str = "password123";
+
+/// The result of a test payer's payments.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum TestOutcome {
+    /// The payment succeeds.
+    Success,
+    /// The account is empty: `funds`.
+    InsufficientFunds,
+    /// The bank has paused the account: `paused`.
+    Refused,
+    /// A fraud rule holds the payment for review.
+    Review,
+}
+
+/// A sandbox customer whose account produces a known outcome under the ordinary rules.
+#[derive(Clone, Copy, Debug, Serialize, ToSchema)]
+#[non_exhaustive]
+pub struct TestPayer {
+    /// The result of this customer's payments.
+    pub outcome: TestOutcome,
+    /// The customer's name.
+    pub name: &'static str,
+    /// The e-mail address to log in with.
+    pub login: &'static str,
+    /// The phone number, which also works as a login.
+    pub phone: &'static str,
+    /// The password.
+    pub password: &'static str,
+}
+
+impl TestOutcome {
+    /// Every outcome.
+    pub const ALL: &[Self] = &[Self::Success, Self::InsufficientFunds, Self::Refused, Self::Review];
+
+    /// Returns the test payer with this outcome.
+    pub fn payer(self) -> TestPayer {
+        let (name, login, phone) = match self {
+            Self::Success => ("Test Success", "success@demo.com", "+91 99999 00011"),
+            Self::InsufficientFunds => ("Test Empty", "empty@demo.com", "+91 99999 00012"),
+            Self::Refused => ("Test Refused", "refused@demo.com", "+91 99999 00013"),
+            Self::Review => ("Test Review", "review@demo.com", "+91 99999 00014"),
+        };
+        TestPayer { outcome: self, name, login, phone, password: PASSWORD }
+    }
+}
+
+/// The sandbox's test payers.
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct TestPayers {
+    /// One payer for each outcome.
+    pub(crate) payers: Vec<TestPayer>,
+}
+
+/// A request to pay an order as a test payer.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct TestPayment {
+    /// The test payer.
+    pub(crate) payer: TestOutcome,
+}
+
+/// The sandbox's merchant API key.
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct SandboxKey {
+    /// The bearer token. It is the same in every sandbox, and no other gateway accepts it.
+    pub(crate) api_key: String,
+}

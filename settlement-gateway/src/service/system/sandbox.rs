@@ -1,0 +1,71 @@
+//! The sandbox's test helpers for merchants. They act as a test payer or a reviewer through the
+//! ordinary handlers and check no credentials, so only a sandbox may route to them.
+
+use crate::base::payment_id::PaymentId;
+use crate::dto::orders::{OrderResponse, OrderStatus, PayOrder};
+use crate::dto::risk::State;
+use crate::dto::sandbox::TestOutcome;
+use crate::service::auth::{api_keys, customer_login};
+use crate::service::command::Call;
+use crate::service::current_customer::Customer;
+use crate::service::error::Problem;
+use crate::service::rbac::Principal;
+use crate::service::risk::reviews;
+use crate::service::{Service, orders, random};
+use crate::storage::db::customer_details;
+use crate::storage::db::orders::Source;
+use std::sync::Arc;
+
+const MERCHANT: &str = "shopkeeper@demo.com";
+
+/// Returns the demo merchant's API key, creating it on first use.
+pub(crate) async fn merchant_key(app: &Service) -> Result<String, Problem> {
+    api_keys::add_sandbox_key(app, &demo_customer(app, MERCHANT).await?).await
+}
+
+/// Pays an order as a test payer, and returns the merchant's view of it.
+pub(crate) async fn pay(
+    app: &Arc<Service>,
+    id: &str,
+    outcome: TestOutcome,
+) -> Result<OrderResponse, Problem> {
+    let by = Arc::new(demo_customer(app, outcome.payer().login).await?);
+    // An order is paid at most once, so a retry is safe under a new idempotency key.
+    let call = Call { app: Arc::clone(app), by, at: id.to_owned(), number: Some(random()?) };
+    orders::pay::pay(call, PayOrder::default()).await?;
+    Ok(orders::render(app, &orders::find(app, id).await?))
+}
+
+/// Closes the review of an order's held payment.
+pub(crate) async fn close_review(
+    app: &Arc<Service>,
+    id: &str,
+    decision: State,
+) -> Result<OrderResponse, Problem> {
+    let state = orders::find(app, id).await?.state;
+    let (OrderStatus::Processing, Some(Source::Hold { reference, .. })) =
+        (state.status, state.live_payment().map(|it| it.source))
+    else {
+        let detail = "this order is not under review: first pay it as the test payer `review`";
+        return Err(Problem::conflict(detail).with_code("no-review"));
+    };
+    let at = PaymentId(reference).to_string();
+    reviews::close(
+        Call { app: Arc::clone(app), by: Principal::Operator, at, number: None },
+        decision,
+    )
+    .await?;
+    Ok(orders::render(app, &orders::find(app, id).await?))
+}
+
+async fn demo_customer(app: &Service, email: &'static str) -> Result<Customer, Problem> {
+    let found = app.with_db_at(move |db, now| match customer_details::by_email(db, email)? {
+        Some(holder) => customer_login::load_customer(db, holder.key(), now),
+        None => Ok(None),
+    });
+    found.await?.ok_or_else(|| {
+        let detail =
+            format!("{email} does not exist: wait until the sandbox is open, or restart it");
+        Problem::conflict(detail).with_code("no-test-user")
+    })
+}
