@@ -10,6 +10,9 @@ DENY_VERSION=0.19.0
 AXE_VERSION=4.14.1
 SCHEMATHESIS=schemathesis==4.32.5
 BROKER_CLIENTS=(pika==1.5.2 nats-py==2.17.0)
+PYTHON_CLIENT=(openapi-python-client==0.29.1 ruff==0.17.8 standardwebhooks==1.4.2)
+# Later versions of Hey API need Node 22.
+TYPESCRIPT_CLIENT=(@hey-api/openapi-ts@0.95.0 typescript@5.9.3 @types/node@20.9.5 standardwebhooks@1.4.2)
 PYTHON_LINTERS=(ruff==0.17.8 mypy==2.5.0)
 JS_LINTERS=(eslint@10.17.0 @eslint/js@10.0.1 globals@17.15.1 typescript@5.9.3 @types/node@20.9.5)
 
@@ -119,6 +122,9 @@ for need; do
         ;;
     android) bash node/android/tools/install.sh "$tools/android" ;;
     schemathesis) python_tool schemathesis "$SCHEMATHESIS" ;;
+    shell-tools) packages curl jq python3 ;;
+    python-client) python_tool python-client --no-warn-conflicts "${PYTHON_CLIENT[@]}" ;;
+    typescript-client) npm_tool typescript-client "${TYPESCRIPT_CLIENT[@]}" ;;
     rust-linters)
         cargo clippy --version >/dev/null 2>&1 || rustup component add clippy
         cargo fmt --version >/dev/null 2>&1 || rustup component add rustfmt

@@ -53,5 +53,6 @@ on_files '\.(ba)?sh$|^\.ci/' '^$' shellcheck
 on_files "$JAVASCRIPT" '^$' "$node_modules/.bin/eslint" --config "$here/eslint.config.cjs" --max-warnings 0
 on_files "$JAVASCRIPT|\.ts$" "$TESTS" tsc
 on_files '\.py$' '^$' "$PYTHONPATH/bin/ruff" check --no-cache --isolated --extend-select B,I,UP
-on_files '\.py$' "$TESTS" "$PYTHONPATH/bin/mypy" --strict --follow-imports silent --explicit-package-bases --cache-dir /dev/null
+# The example shops import generated code, so the suite "clients" type-checks them.
+on_files '\.py$' "$TESTS|/clients/python/" "$PYTHONPATH/bin/mypy" --strict --follow-imports silent --explicit-package-bases --cache-dir /dev/null
 exit $status

@@ -59,6 +59,15 @@ pub(crate) static NEEDS: &[Need] = &[
     need("android", "bash node/android/tools/install.sh", |tools| {
         on_path("aapt2") && tools.join("android/android.jar").is_file()
     }),
+    need("shell-tools", "packages curl, jq and python3", |_| {
+        ["curl", "jq", "python3"].into_iter().all(on_path)
+    }),
+    need("python-client", "openapi-python-client and standardwebhooks, from PyPI", |tools| {
+        tools.join("python-client/.versions").is_file()
+    }),
+    need("typescript-client", "python3, and Hey API and standardwebhooks from npm", |tools| {
+        on_path("python3") && tools.join("typescript-client/.versions").is_file()
+    }),
     need("schemathesis", "schemathesis, from PyPI", |tools| tools.join("schemathesis").is_dir()),
     need(
         "rust-linters",

@@ -22,6 +22,7 @@ pub(crate) const SUITES: &[(&str, &str)] = &[
     ("hsm", "keys in SoftHSM"),
     ("brokers", "events through RabbitMQ and NATS"),
     ("packages", "the Debian packages"),
+    ("clients", "generated API clients and their example shops"),
     ("api-fuzzing", "random requests from the OpenAPI files"),
     ("seeds", "new simulator seeds, drawn from the commit"),
     ("bluetooth", "payments over BlueZ in an emulated machine"),

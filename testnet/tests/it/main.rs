@@ -15,6 +15,7 @@ mod from_account;
 mod full_disk;
 mod guide;
 mod logins;
+mod merchant_tools;
 mod oracle;
 mod packages;
 mod page;

@@ -1,0 +1,220 @@
+//! A merchant's tools against a sandbox: the guide's commands, `/docs` and the example shops.
+
+use crate::phones::keep;
+use hundi_testnet::harness::browser::Driver;
+use hundi_testnet::town::paths::{self, Binaries};
+use rustix::process::{Pid, Signal, kill_process_group};
+use serde_json::{Value, json};
+use std::io::{BufRead, BufReader};
+use std::net::TcpListener;
+use std::os::unix::process::CommandExt;
+use std::process::{Child, Command, Stdio};
+use std::sync::mpsc::{Receiver, channel};
+use std::time::Duration;
+use tempfile::TempDir;
+
+const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
+/// Long enough to generate and type-check a client on a busy machine.
+const LINE_TIMEOUT: Duration = Duration::from_secs(400);
+
+/// A program and its output. Dropping it kills the program and its children.
+struct Program {
+    child: Child,
+    lines: Receiver<String>,
+    output: Vec<String>,
+}
+
+impl Program {
+    fn start(command: &mut Command) -> Self {
+        command.env("no_proxy", "127.0.0.1").process_group(0);
+        let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn().unwrap();
+        let (stdout, (sender, lines)) = (BufReader::new(child.stdout.take().unwrap()), channel());
+        std::thread::spawn(move || {
+            stdout.lines().map_while(Result::ok).try_for_each(|it| sender.send(it))
+        });
+        Self { child, lines, output: Vec::new() }
+    }
+
+    /// Returns the first line that contains `text`, waiting for it if necessary.
+    fn line(&mut self, text: &str) -> String {
+        loop {
+            if let Some(line) = self.output.iter().find(|it| it.contains(text)) {
+                return line.clone();
+            }
+            let line = self
+                .lines
+                .recv_timeout(LINE_TIMEOUT)
+                .unwrap_or_else(|_| panic!("no {text:?} in {:#?}", self.output));
+            self.output.push(line);
+        }
+    }
+}
+
+impl Drop for Program {
+    fn drop(&mut self) {
+        drop((kill_process_group(Pid::from_child(&self.child), Signal::KILL), self.child.wait()));
+    }
+}
+
+struct Sandbox {
+    _program: Program,
+    ready: Value,
+    dir: TempDir,
+}
+
+impl Sandbox {
+    fn start() -> Self {
+        let dir = tempfile::tempdir().unwrap();
+        let mut command = Command::new(Binaries::find().unwrap().gateway);
+        command.args(["--json", "sandbox", "--public", "127.0.0.1:0"]).env("TMPDIR", dir.path());
+        let mut program = Program::start(command.stderr(Stdio::null()));
+        let ready = serde_json::from_str(&program.line("api_key")).unwrap();
+        Self { _program: program, ready, dir }
+    }
+
+    fn field(&self, name: &str) -> &str {
+        self.ready[name].as_str().unwrap()
+    }
+
+    /// Calls the customer API as the merchant. A body makes the request a POST.
+    fn api(&self, path: &str, body: Option<Value>) -> Value {
+        let (url, token) =
+            (format!("{}{path}", self.field("url")), format!("Bearer {}", self.field("api_key")));
+        let response = match body {
+            None => agent().get(url).header("authorization", token).call(),
+            Some(body) => agent()
+                .post(url)
+                .header("authorization", token)
+                .content_type("application/json")
+                .send(body.to_string()),
+        };
+        let (head, body) = response.unwrap().into_parts();
+        let body: Value = serde_json::from_reader(body.into_reader()).unwrap();
+        assert_eq!(head.status, 200, "{path}: {body}");
+        body
+    }
+}
+
+fn agent() -> ureq::Agent {
+    ureq::Agent::config_builder()
+        .proxy(None)
+        .max_redirects(0)
+        .http_status_as_error(false)
+        .build()
+        .new_agent()
+}
+
+#[test]
+#[ignore = "quick: needs shell-tools"]
+fn the_merchant_guide_reaches_a_refund_with_verified_webhooks() {
+    let guide = std::fs::read_to_string(format!("{ROOT}/docs/guides/merchants.md")).unwrap();
+    let mut blocks = guide.split("```sh\n").skip(1).map(|it| it.split("```").next().unwrap());
+    assert_eq!(blocks.next(), Some("hundi-gateway sandbox\n"));
+    let sandbox = Sandbox::start();
+    let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port().to_string();
+    // A reader is slower than the receiver's start; the script has to wait for it.
+    let await_receiver = "\nEND\nuntil curl -so /dev/null -d unsigned 127.0.0.1:4242; do kill -0 $!; sleep 0.1; done\n";
+    let script = blocks
+        .collect::<String>()
+        .replace("\nEND\n", await_receiver)
+        .replace("4242", &port)
+        .replace("http://127.0.0.1:8000", sandbox.field("url"));
+    let script = format!("{script}{} --silent\necho finished", sandbox.field("first_request"));
+    let mut shell = Program::start(Command::new("bash").args(["-euo", "pipefail", "-c", &script]));
+    assert!(shell.child.wait().unwrap().success());
+    shell.line("finished");
+    let orders = sandbox.api("/v1/orders", None);
+    let statuses = [0, 1, 2].map(|at| &orders["orders"][at]["status"]);
+    assert_eq!(statuses, ["open", "paid", "refunded"], "{:#?}", shell.output);
+    shell.line("verified order.paid");
+    shell.line("verified order.refunded");
+}
+
+#[test]
+#[ignore = "browser: needs chromium"]
+fn the_explorer_creates_an_order_and_loads_nothing_from_elsewhere() {
+    let (sandbox, driver) = (Sandbox::start(), Driver::start().unwrap());
+    let window = driver.open((1_100, 900), false).unwrap();
+    let source = "window.blocked = []; addEventListener('securitypolicyviolation', (it) => blocked.push(it.blockedURI))";
+    window.command("Page.addScriptToEvaluateOnNewDocument", &json!({ "source": source })).unwrap();
+    window.go(&format!("{}/docs", sandbox.field("url"))).unwrap();
+    window.press("Create an order").unwrap();
+    window.press("Execute").unwrap();
+    window.sees(&format!("{}/checkout/", sandbox.field("url"))).unwrap();
+    keep(&window, "explorer");
+    assert_eq!(
+        window.run("return document.querySelector('[data-tag]').dataset.tag").unwrap(),
+        "Orders"
+    );
+    let foreign = "return performance.getEntriesByType('resource').map((it) => it.name)
+        .filter((it) => new URL(it).origin !== origin).concat(blocked)";
+    assert_eq!(window.run(foreign).unwrap(), json!([]));
+}
+
+fn buy_and_refund_in_the_example_shop(language: &str) {
+    let sandbox = Sandbox::start();
+    let mut command = Command::new("bash");
+    command
+        .arg(format!("{ROOT}/settlement-gateway/clients/check.sh"))
+        .arg(language)
+        .arg(sandbox.dir.path());
+    command.envs([
+        ("HUNDI_URL", sandbox.field("url")),
+        ("HUNDI_KEY", sandbox.field("api_key")),
+        ("PORT", "0"),
+    ]);
+    let mut shop = Program::start(command.env("TOOLS", paths::tools().unwrap()));
+    let url = shop.line("The shop is open").rsplit(' ').next().unwrap().to_owned();
+    let page = |path: &str| {
+        agent().get(format!("{url}{path}")).call().unwrap().body_mut().read_to_string().unwrap()
+    };
+    let submit = |path: &str, id: &str| {
+        agent().post(format!("{url}{path}")).send_form([("id", id)]).unwrap()
+    };
+
+    let storefront = page("/");
+    let cart = storefront.split("value=\"").nth(1).unwrap().split('"').next().unwrap();
+    let buy = || submit("/buy", cart).headers()["location"].to_str().unwrap().to_owned();
+    let checkout = buy();
+    assert_eq!(buy(), checkout, "a double click creates one order");
+    let id = checkout.strip_prefix(&format!("{}/checkout/", sandbox.field("url"))).unwrap();
+    let thanks = format!("/thanks?order_id={id}");
+    assert!(page(&thanks).contains("is open"));
+    let error = submit("/refund", id).body_mut().read_to_string().unwrap();
+    assert!(error.contains("order-unpaid: "), "{error}");
+
+    let badly_signed = agent()
+        .post(format!("{url}/webhook"))
+        .header("webhook-id", "1")
+        .header("webhook-timestamp", std::time::UNIX_EPOCH.elapsed().unwrap().as_secs())
+        .header("webhook-signature", "v1,AAAA");
+    assert_eq!(
+        badly_signed.send(json!({ "type": "order.paid", "id": id }).to_string()).unwrap().status(),
+        400
+    );
+
+    sandbox.api(&format!("/v1/sandbox/orders/{id}/pay"), Some(json!({ "payer": "success" })));
+    shop.line(&format!("ship {id}"));
+    assert!(page(&thanks).contains("is paid"));
+    let webhooks = sandbox.api("/v1/webhooks", None);
+    let webhook = webhooks["webhooks"][0]["id"].as_str().unwrap();
+    sandbox.api(&format!("/v1/webhooks/{webhook}/replay"), Some(json!({ "after": "0" })));
+    shop.line(&format!("duplicate order.paid {id}"));
+
+    assert_eq!([0; 2].map(|_| submit("/refund", id).status().as_u16()), [303; 2]);
+    shop.line(&format!("order.refunded {id}"));
+    assert_eq!(sandbox.api(&format!("/v1/orders/{id}"), None)["status"], "refunded");
+    assert_eq!(shop.output.iter().filter(|it| it.starts_with("ship")).count(), 1);
+}
+
+#[test]
+#[ignore = "clients: needs python-client, script-linters"]
+fn the_python_shop_ships_once_and_refunds() {
+    buy_and_refund_in_the_example_shop("python");
+}
+
+#[test]
+#[ignore = "clients: needs typescript-client, script-linters"]
+fn the_typescript_shop_ships_once_and_refunds() {
+    buy_and_refund_in_the_example_shop("typescript");
+}
