@@ -33,9 +33,10 @@ pub(super) fn api() -> Routes<Arc<PublicListener>> {
             "/v1/checkout/links/{id}/orders",
             "Create an order from a link",
             |it, schemas| {
-                idempotency::describe(describe_operation::<Body<NewLinkOrder>, Json<Checkout>>(
-                    it, schemas,
-                ))
+                idempotency::describe(
+                    describe_operation::<Body<NewLinkOrder>, Json<Checkout>>(it, schemas),
+                    true,
+                )
             },
             |request, state| Handler::call(start_order, request, state),
         )
