@@ -26,7 +26,8 @@ function Operations({ order }) {
   const allowed = OPERATIONS[status] ?? [];
   const most = (order.captured_minor || order.amount_minor) - order.refunded_minor;
   if (!sent && !action.problem && !allowed.includes(operation)) {
-    const whole = (most / 10 ** decimals(currency)).toFixed(decimals(currency)).replace(/\.0+$/, "");
+    const digits = Number(decimals(currency));
+    const whole = (most / 10 ** digits).toFixed(digits).replace(/\.0+$/, "");
     return allowed.length > 0 && html`<div class="buttons">${allowed.map((it) => html`<button class=${it === "capture" ? "do" : ""}
       onClick=${() => action.change({ operation: it, sum: whole })}>${say(`shop-${it}`)}</button>`)}</div>`;
   }

@@ -65,7 +65,7 @@ export function Pages(props) {
 export function useAction(address, onDone) {
   const [form, update, reset] = useDraft(address, {});
   const sending = useSending([form, update], (/** @type {any} */ { path, body, key }) => ask(path, body, key).finally(refresh));
-  /** @type {(path?: string, body?: object) => void} */
+  /** @type {(path?: string, body?: object) => Promise<void>} */
   const send = (path, body = {}) => sending.send(() => ({ path, body, key: newKey() }), (/** @type {unknown} */ response) => {
     reset();
     onDone?.(response);

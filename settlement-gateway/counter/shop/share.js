@@ -15,7 +15,7 @@ export function Share({ url, title }) {
       setLabel("shop-copy-failed");
     }
   };
-  const share = () => navigator.share({ title, url }).catch((error) => error.name !== "AbortError" && copy());
+  const share = () => navigator.share({ title, url }).catch((error) => (error.name === "AbortError" ? undefined : copy()));
   const rows = /** @type {boolean[][]} */ (encodeQR(url, "raw", { border: 4 }));
   const path = rows.flatMap((row, y) => row.map((isDark, x) => (isDark ? `M${x} ${y}h1v1h-1z` : ""))).join("");
   return html`<div class="buttons">${"share" in navigator && html`<button class="do" onClick=${share}>${say("shop-share")}</button>`}
