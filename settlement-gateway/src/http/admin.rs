@@ -14,7 +14,7 @@ mod offline_submissions;
 mod request_id;
 mod statements;
 
-use super::extract::{ProblemBody, ensure_problem};
+use super::extract::ensure_problem;
 use super::{dispatch, event_stream, pages, passkeys};
 use crate::bank::handle::AskBankError;
 use crate::base::bounds::{JSON_BYTES_MAX, SUBMIT_BYTES_MAX, SUBMIT_BYTES_MIN, SUBMIT_TIME_MAX};
@@ -103,7 +103,7 @@ pub(crate) fn router(shared: Arc<Service>) -> Router {
     all.merge(monitored)
         .merge(health)
         .amend_schemas(super::statuses::describe)
-        .finish::<ProblemBody>("hundi admin API", API_DESCRIPTION)
+        .finish::<crate::dto::Problem>("hundi admin API", API_DESCRIPTION)
         .merge(backoffice::routes())
         .merge(super::explorer::routes())
         .merge(event_stream::routes(&shared, event_stream::ListenerKind::Admin))
