@@ -17,6 +17,9 @@ const DARK = 5000;
 /** Whether a text is a part of a payment, and no request. */
 export const isPayment = (text) => /^\s*HUNDI\*/i.test(text);
 
+/** Finds the link of an order or a payment link in a text. The groups are its prefix and its ID. */
+export const orderIn = (text) => text.match(/(order=|checkout[=/]|\/pay\/)([\da-f]{32})/);
+
 export const Problem = ({ text }) => text && html`<p class="note problem" role="alert">${sentence(text)}</p>`;
 
 /** Keeps the screen on: one that has gone dark is no code. Browsers let go of it whenever the page is not seen. */

@@ -1,14 +1,13 @@
 // A phone that belongs to no bank yet, or cannot be used as it is.
 
 import { html, useEffect, useState } from "/page/vendor/preact.js";
-import { ask, beginAgain, brought, openHere, stay } from "/page/device.js";
-import { Copy, Problem, Scanner } from "/page/codes.js";
-import { forgetListed } from "/page/credited.js";
+import { ask, brought, openHere, stay } from "/page/device.js";
+import { Copy, Problem, Scanner, orderIn } from "/page/codes.js";
 import { FirstScreen } from "/page/home.js";
 import { toNext } from "/page/languages.js";
-import { Back, Bar, Dock, Seal, Sum } from "/page/parts.js";
+import { Bar, Dock, Seal, Sum } from "/page/parts.js";
 import { platform } from "/page/platform.js";
-import { language, money, say, switchLanguage } from "/page/words.js";
+import { language, say, switchLanguage } from "/page/words.js";
 
 /** The enrolment can arrive through the mesh before the join response, which brings the digits. */
 export let isJoining = false;
@@ -91,24 +90,11 @@ export function Join({ own, invitation, isPrivate, look, redraw }) {
         : html`<${FirstScreen} />`}${trouble}</div>
       <${Dock}><button class=${unsafe ? "or" : "do"} disabled=${busy} onClick=${join}>${say(unsafe ? "join-anyway" : "join")}</button></${Dock}></section>`;
   }
-  const counter = brought.request && !platform.isMeshNode && html`<a class="do" href="/counter#/pay/${encodeURIComponent(brought.request)}">${say("at-counter")}</a>`;
+  const order = orderIn(brought.request ?? "");
+  const counter = brought.request && !platform.isMeshNode && html`<a class="do" href=${order ? `/checkout/${order[2]}` : `/counter#/pay/${encodeURIComponent(brought.request)}`}>${say("at-counter")}</a>`;
   return html`<section class="screen"><div class="cover">${top}<div class="hello"><p class="name">${say("welcome")}</p><p>${say("welcome-why")}</p>
       ${brought.request && unsafe === "tab" && html`<p>${say("welcome-icon")}</p>`}</div></div>
     <div class="body">${trouble}${counter}</div><${Scanner} read=${read} begin=${say("scan-invitation")} /></section>`;
-}
-
-/** A phone that was stopped, and a new paper for it. */
-export function Again({ invitation, payments, balance, go }) {
-  // What the bank has not heard of goes with the key.
-  const waits = payments.filter((it) => it.direction === "in" && it.state === "received").reduce((sum, it) => sum + it.amount_minor, 0);
-  const begin = () => {
-    forgetListed();
-    localStorage.removeItem("aliases");
-    import("/page/vouchers.js").then((it) => it.forgetVouchers()).finally(() => beginAgain(invitation));
-  };
-  return html`<section class="screen"><div class="middle"><h1 class="name">${say("again-sure")}</h1><p class="soft">${say("again-why")}</p>
-      <${Problem} text=${waits > 0 && say("again-waits", { sum: money(waits, balance.currency) })} /></div>
-    <${Dock}><${Back} go=${go} text=${say("not-now")} />${waits === 0 && html`<button class="do" onClick=${begin}>${say("begin-again")}</button>`}</${Dock}></section>`;
 }
 
 /** What the bank's clerk types: only then come name, money and limit. Nothing on it moves when that happens. */

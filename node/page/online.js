@@ -96,6 +96,7 @@ async function send(payment) {
   // A payment that waits for approval stays unanswered, so that it survives closing the wallet.
   keep(done.approval && { ...(kept ?? payment), approval: done.approval });
   if (done.approval) return done;
+  if (payment.target) return { order: done };
   const waits = done.review?.state === "held" && { review: "held", held_until: done.review.until };
   return { paid: { ...payment, ...waits, order: undefined, approval: undefined, via: done.via, ref: done.id, name: done.to_name, time: done.at, state: payment.hold || waits ? "held" : "settled" } };
 }
@@ -104,9 +105,14 @@ async function send(payment) {
 export function Online({ payment, credits, own, balance, go, settle, answered }) {
   const [{ isBusy, wrong, problem, isBarred, canWait, ...state }, setState] = useState({ isBusy: true });
   const paid = state.paid ?? among(credits, payment);
+  const { target } = payment;
+  const isForFamily = ({ code, approval }) => approval || /^policy-|approval/.test(code) || (code && payment.order.delegation && !canWait);
   const pay = async (more) => {
     setState({ isBusy: true });
     const came = await send({ ...payment, order: { ...payment.order, ...more } });
+    // An order has its own screens for the outcome.
+    if (came.order) return go("OrderPaid", { ...came, payment, target });
+    if (target && came.wrong && !isForFamily(came)) return go("Order", { target, refusal: { ...came, message: came.wrong } });
     if (came.paid) settle(came.paid);
     if (came.paid) answered({ id: payment.key });
     setState(came);
@@ -117,7 +123,7 @@ export function Online({ payment, credits, own, balance, go, settle, answered })
   useEffect(() => { if (isHeld) go("Detail", { payment: paid, isFresh: true }); }, [Boolean(paid)]);
   if (paid && !isHeld) return html`<${Paid} payment=${paid} own=${own} balance=${balance} more=${say(payment.isOlder ? "paid-older" : "paid-online")} go=${go}><${ReceiptLink} payment=${paid} own=${own} go=${go} /></${Paid}>`;
   if (isBusy || paid) return html`<${Sealed} payment=${payment} mine=${balance.name} />`;
-  if (state.approval || /^policy-|approval/.test(state.code) || (state.code && payment.order.delegation && !canWait)) {
+  if (isForFamily(state)) {
     return html`<${FamilyOutcome} ...${state} payment=${payment} wrong=${wrong} retry=${pay} route=${{ screen: "Home" }} go=${go} />`;
   }
   return html`<section class="screen"><${Bar} title="${day(payment.time)}, ${clock(payment.time)}" />

@@ -2,7 +2,7 @@
 
 import { html, useEffect, useRef, useState } from "/page/vendor/preact.js";
 import { isVoucher } from "/page/claims.js";
-import { Problem, Scanner, isPayment } from "/page/codes.js";
+import { Problem, Scanner, isPayment, orderIn } from "/page/codes.js";
 import { ask } from "/page/device.js";
 import { family, familyFeature, offlineFeature } from "/page/family.js";
 import { billOf, isInvitation } from "/page/groups.js";
@@ -33,7 +33,8 @@ export function Pay({ own, balance, go, scanned }) {
     if (text.startsWith("WIFI:")) throw new Error(say("box-wifi-code"));
     if (isVoucher(text)) return takeScanned(text, { own, balance, go });
     const invitation = text.match(/#join=([a-z2-7]{26})\b/i)?.[1];
-    if (own && isAliasOrNumber(text)) go("PayTo", { who: text });
+    if (own && orderIn(text)) go("Order", { text });
+    else if (own && isAliasOrNumber(text)) go("PayTo", { who: text });
     else if (own && isShort(text)) go("ShortCode", { typed: text.trim() });
     else if (own?.frozen && invitation && !platform.isLoopback) go("Again", { invitation });
     else if (isLogin(text)) go("Laptop", { code: text.trim() });

@@ -63,7 +63,7 @@ export function sureness(payment) {
   if (payment.hold && payment.returned_minor > 0) return { marks: "✕", text: say("share-back"), ended: true };
   if (isBack(payment.review) && side === "out") return { marks: "✕", text: say("review-back"), ended: true };
   if (state === "settled") return { marks: "●●●", sure: true, text: say(`settled-${side}`) };
-  if (state === "held") return { marks: "◔", text: say(payment.review ? "review-held" : "held", { day: date(payment.held_until) }) };
+  if (state === "held") return { marks: "◔", text: say(payment.review ? "review-held" : payment.hold ? "held" : "authorized", { day: date(payment.held_until) }) };
   if (state === "contested" || unsure) return { marks: "!", disputed: true, text: say("contested") };
   if (state === "received") {
     const marks = by ? "●●○" : "●○○";

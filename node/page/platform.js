@@ -31,6 +31,7 @@
  * @property {(texts: string[]) => Promise<void>} [speak]
  * @property {(data: ShareData) => Promise<unknown>} [share]
  * @property {(text: string) => Promise<unknown>} [copy]
+ * @property {() => void} [leave] Returns to the app that opened the wallet.
  * @property {() => void} [print]
  */
 

@@ -6,6 +6,7 @@ import { loadDecoder } from "/page/scan.js";
 /** The screens that each feature or module exports. `go(name, props)` opens one. */
 const FEATURES = {
   "/page/account.js": ["Account"],
+  "/page/again.js": ["Again"],
   "/page/evening.js": ["Evening"],
   "/page/history.js": ["History"],
   "/page/laptop.js": ["Laptop"],
@@ -17,6 +18,8 @@ const FEATURES = {
   aliases: ["Alias", "Aliases", "ConfirmPayee", "NewAlias", "PayTo", "RotateAlias"],
 
   family: ["Family", "FamilyApprove", "FamilyCode", "FamilyDigest", "FamilyInvite", "FamilyLog", "FamilyMember", "FamilyRules"],
+
+  orders: ["Order", "OrderPaid", "OrderSigned"],
 
   statements: ["Statements", "StatementBusiness", "StatementConsent", "StatementFiles", "StatementSharing"],
 };

@@ -56,5 +56,6 @@ export const platform = {
   speak,
   share,
   copy: (text) => callHost("copy", { text }),
+  leave: () => callHost("leave"),
   print: () => callHost("print"),
 };

@@ -1,7 +1,7 @@
 // Paying an alias, a mobile number, an account number or a saved contact: the look-up, and the confirmation of the verified name.
 
 import { html, useEffect, useLayoutEffect, useState } from "/page/vendor/preact.js";
-import { Problem } from "/page/codes.js";
+import { Problem, orderIn } from "/page/codes.js";
 import { familyFeature } from "/page/family.js";
 import { findPayee, useRequest } from "/page/features/aliases/api.js";
 import { Field, FormScreen } from "/page/features/aliases/fields.js";
@@ -31,7 +31,7 @@ export function PayTo({ who: initial = "", own, go }) {
   const [contacts, setContacts] = useState([]);
   const { isBusy, problem, run } = useRequest();
   const find = (/** @type {string} */ text) => {
-    if (PAYMENT_CODE.test(text)) go("Pay", { scanned: text });
+    if (PAYMENT_CODE.test(text) || orderIn(text)) go("Pay", { scanned: text });
     else run(findPayee(text), (payee) => go("ConfirmPayee", { payee, who: text }));
   };
   const isLink = ALIAS_LINK.test(initial);

@@ -76,7 +76,7 @@ function Refused({ payment, code, wrong, go }) {
   const { isBusy, problem, run } = useAction();
   const { order, path, amount_minor: minor } = payment;
   const mandate = order.delegation ? findMandate(order.delegation) : guardianship();
-  const canAsk = mandate?.kind === "minor" && !path && OVERRIDABLE.test(code);
+  const canAsk = mandate?.kind === "minor" && (!path || payment.target) && OVERRIDABLE.test(code);
   const askGuardian = run(async () => {
     await fillAccount(minor);
     go("Online", { payment: { ...payment, key: newKey(), order: { ...order, ask_guardian: true } } });

@@ -71,6 +71,10 @@ final class HostActions implements Bridge.Host {
                 copy(Json.text(request, "text"));
                 reply.done();
                 break;
+            case "leave":
+                activity.moveTaskToBack(true);
+                reply.done();
+                break;
             case "print":
                 String job = activity.getTitle().toString();
                 activity.getSystemService(PrintManager.class).print(job, view.createPrintDocumentAdapter(job), null);
