@@ -11,8 +11,8 @@ import { ask, brought, enter, onNews, phone, table, watch } from "/page/device.j
 import { familyFeature, offlineFeature, useFamily } from "/page/family.js";
 import { tendGroups } from "/page/groups.js";
 import { Home } from "/page/home.js";
-import { Digits, Join, Newcomer, Unusable, isJoining } from "/page/join.js";
-import { screenToResume } from "/page/lazy.js";
+import { Digits, Join, Unusable, isJoining } from "/page/join.js";
+import { lazyPart, screenToResume } from "/page/lazy.js";
 import { Lock } from "/page/lock.js";
 import { Online } from "/page/online.js";
 import { Message } from "/page/parts.js";
@@ -38,6 +38,7 @@ const SAME_PURCHASE_S = 600;
 /** So long a line may take to come, or to come back, before anybody reads that there is none; milliseconds. */
 const AWAY_AFTER = 3000;
 
+const Newcomer = lazyPart("/page/newcomer.js", "Newcomer");
 const SCREENS = { Ask, Asked, CheckReceipt, Collect, Confirm, Detail, Digits, Home, Lock, Online, Pay, People, Person, Poster, Refund, ShortCode, ShowReceipt, Taken, Village, Waiting, ...LAZY_SCREENS, ...platform.screens };
 
 /** Screens at which somebody waits for a payment. */

@@ -7,6 +7,7 @@ import { Code, Copy, Problem, Scanner, isPayment } from "/page/codes.js";
 import { ask, shows } from "/page/device.js";
 import { askKey } from "/page/family.js";
 import { TAGS, fill } from "/page/languages.js";
+import { loadFeature } from "/page/lazy.js";
 import { Back, Bar, Dock, Icon, Sum } from "/page/parts.js";
 import { bankNow, called, sureness } from "/page/payment.js";
 import { useShare } from "/page/picture.js";
@@ -94,6 +95,7 @@ const last = {};
 /** Reads a payment, or its receipt, off the other phone's screen. */
 export function Collect({ own, balance, payments, received, go, look, scanned, isPayer, slot, isForSale, addScanned }) {
   const [part, setPart] = useState("");
+  const [codes] = useState(new Set());
   const read = async (text) => {
     if (isVoucher(text)) return takeScanned(text, { own, balance, go, isForSale });
     if (own && isShort(text)) return go("ShortCode", { typed: text.trim(), isForSale });
@@ -104,12 +106,15 @@ export function Collect({ own, balance, payments, received, go, look, scanned, i
       throw new Error(say("not-payment"));
     }
     const { payment: id, read, of } = await askKey(slot, "/v1/codes", { text });
+    codes.add(text);
     const payment = id && (await askKey(slot, `/v1/payments/${id}`));
     // The other parts of a payment, and what explains it, are in the codes that follow.
     const isAll = payment && payment.kind === "payment" && (sureness(payment).sure || (sureness(payment).ended && !payment.parts));
     if (!payment || (read < of && !isAll)) {
       // A receipt says nothing new when it is read once more.
       if (read === of && last.text === text) return go("Detail", { payment: last.payment, isFresh: true });
+      const collected = read === of && own?.online && await loadFeature("orders").then((it) => it.submitCodes(codes)).catch(() => {});
+      if (collected?.order) return go("OrderCollected", collected);
       if (read === of) throw new Error(say("for-others"));
       setPart(say("part", { read, of }));
       return false;

@@ -21,16 +21,6 @@ export function Unusable({ state, detail }) {
     <${Dock}><button class="do" onClick=${state === "elsewhere" ? openHere : () => location.reload()}>${say(state === "elsewhere" ? "open-here" : "open-again")}</button></${Dock}></section>`;
 }
 
-/** The bank does not know this device yet. */
-export function Newcomer() {
-  const [status, setStatus] = useState(null);
-  useEffect(() => { ask("/v1/status").then(setStatus); }, []);
-  return html`<section class="screen"><${Bar} title="hundi" /><div class="middle">
-    <p class="name">${say("newcomer")}</p><p class="soft">${say("newcomer-why")}</p>
-    ${status && html`<p class="note"><code>${status.author}</code></p><p class="note"><code>${status.sealing_key}</code></p>`}
-  </div></section>`;
-}
-
 /** How often a bank that does not answer is asked who it is, milliseconds. */
 const MEET_EVERY = 3000;
 

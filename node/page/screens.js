@@ -19,7 +19,7 @@ const FEATURES = {
 
   family: ["Family", "FamilyApprove", "FamilyCode", "FamilyDigest", "FamilyInvite", "FamilyLog", "FamilyMember", "FamilyRules"],
 
-  orders: ["Order", "OrderPaid", "OrderSigned"],
+  orders: ["Order", "OrderCollected", "OrderPaid", "OrderSigned"],
 
   statements: ["Statements", "StatementBusiness", "StatementConsent", "StatementFiles", "StatementSharing"],
 };

@@ -13,4 +13,5 @@ pub mod payment_id;
 pub(crate) mod policy;
 pub(crate) mod recv;
 pub(crate) mod rescan;
+pub(crate) mod terminal_key;
 pub mod time_zone;

@@ -31,6 +31,7 @@ pub mod journal;
 pub mod kill_switches;
 pub mod limits;
 pub(crate) mod mandates;
+pub(crate) mod offline_orders;
 pub(crate) mod orders;
 pub mod passkeys;
 pub(crate) mod payment_links;

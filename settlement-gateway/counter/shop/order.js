@@ -11,7 +11,7 @@ import { change, decimals, money, say } from "/counter/words.js";
 /**
  * @typedef {{ id: string, status: string, currency: string, amount_minor: number, captured_minor: number, refunded_minor: number,
  *   reference?: string, description?: string, till?: string, payment_method?: string, checkout_url: string, created_at: number,
- *   expires_at: number, paid_at?: number, capture_before?: number, metadata?: Record<string, string>,
+ *   expires_at: number, paid_at?: number, capture_before?: number, metadata?: Record<string, string>, surplus_minor: number,
  *   items?: { name: string, quantity: number, amount_minor: number }[] }} OrderData
  */
 
@@ -47,6 +47,13 @@ function Operations({ order }) {
       : html`<${Field} ...${action.bind("reason")} label=${say("shop-reason")} maxlength="140" autocomplete="off" />`}<//>`;
 }
 
+/** @param {{ order: OrderData }} props Offline money that arrived for the order, but does not pay it. */
+function Surplus({ order: { id, currency, surplus_minor: minor } }) {
+  const [action, sum] = [useAction(`shop/orders/${id}/surplus`), money(minor, currency)];
+  return html`<${ActionForm} action=${action} label=${say("shop-surplus-do", { sum })} canClose=${false}
+    submit=${() => action.send(`/v1/orders/${id}/return-surplus`)}><p class="note">${say("shop-surplus-why", { sum })}</p><//>`;
+}
+
 /** @param {{ order: OrderData }} props */
 function Refunds({ order }) {
   const found = useData(`/v1/orders/${order.id}/refunds`);
@@ -73,6 +80,7 @@ export function Order({ shop, id }) {
     };
     return html`<div class="columns"><div><div class="deal"><p role="status"><${Status} status=${status} /></p>
           <h2 class="name">${orderTitle(order)}</h2><${Big} minor=${captured || order.amount_minor} currency=${currency} /></div>
+        ${order.surplus_minor > 0 && html`<${Surplus} order=${order} />`}
         ${status === "open" && html`<${Share} url=${order.checkout_url} title=${shop.name} />`}<${Operations} order=${order} /></div>
       <div>${order.refunded_minor > 0 && html`<${Refunds} order=${order} />`}
         ${items.length > 0 && html`<ul class="list">${items.map((it) => html`<${Row} title=${it.name}

@@ -21,7 +21,8 @@ export function OrderList({ shop, filter, empty }) {
   const path = `/v1/orders?${query({ account: shop.account, ...filter })}`;
   const row = (/** @type {OrderData} */ it) => html`<${Row} title=${orderTitle(it)} href="#/shop/orders/${it.id}" status=${it.status}
     sum=${money(it.captured_minor || it.amount_minor, it.currency)}
-    notes=${[it.description && it.reference, it.till && tillName(shop, it.till), moment(it.created_at)]} />`;
+    notes=${[it.surplus_minor > 0 && say("shop-surplus", { sum: money(it.surplus_minor, it.currency) }),
+      it.description && it.reference, it.till && tillName(shop, it.till), moment(it.created_at)]} />`;
   return html`<${Pages} key=${path} path=${path} field="orders" row=${row} empty=${empty} />`;
 }
 

@@ -1,6 +1,7 @@
 //! Orders: a merchant's request for one payment, which any customer can pay.
 
 use super::mandates::ApprovalResponse;
+use super::offline_orders::OfflinePayment;
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_api::counter::Place;
 use serde::{Deserialize, Serialize};
@@ -144,6 +145,10 @@ pub(crate) struct OrderResponse {
     pub(crate) payment_method: Option<PaymentMethod>,
     /// The payment's ID on the caller's statement. The merchant has one after capture.
     pub(crate) payment: Option<String>,
+    /// The offline payments that name this order, whether or not they pay it. Empty for the payer.
+    pub(crate) offline_payments: Vec<OfflinePayment>,
+    /// Money from offline payments that is in the merchant's account, but does not pay the order.
+    pub(crate) surplus_minor: u64,
     /// The last failed attempt, until another succeeds.
     pub(crate) last_payment_error: Option<PaymentError>,
     /// The ID of the payment link that created the order.

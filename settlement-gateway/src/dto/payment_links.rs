@@ -161,6 +161,9 @@ pub(crate) struct CheckoutLink {
     pub(crate) amount_min_minor: Option<u64>,
     /// The most that the payer may choose.
     pub(crate) amount_max_minor: Option<u64>,
+    pub(crate) capture_method: CaptureMethod,
+    /// The accepted ways to pay.
+    pub(crate) payment_methods: Vec<PaymentMethod>,
 }
 
 /// The payer's view of an order. It identifies no payer.

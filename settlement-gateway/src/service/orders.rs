@@ -6,6 +6,7 @@ pub(crate) mod create;
 pub(crate) mod expiry;
 pub(crate) mod links;
 pub(crate) mod list;
+pub(crate) mod offline;
 pub(crate) mod pay;
 mod refunds;
 pub(crate) mod tills;
@@ -39,6 +40,7 @@ pub(crate) fn commands() -> Vec<Command> {
     ];
     all.extend(refunds::commands());
     all.extend(tills::commands());
+    all.extend(offline::commands());
     all
 }
 
@@ -122,6 +124,7 @@ async fn cancel_own(Call { app, by: me, at: id, .. }: Call) -> Result<OrderRespo
 
 /// Cancels an order that has not been captured, and returns any held money. Idempotent.
 pub(crate) async fn cancel(app: &Service, mut order: Order) -> Result<Order, Problem> {
+    offline::watch::refresh(app, &order).await?;
     for _ in 0..RETRIES_MAX {
         let state = &order.state;
         let advice = match state.status {
@@ -165,6 +168,8 @@ pub(crate) fn render(app: &Service, order: &Order) -> OrderResponse {
         payment_methods: state.payment_methods.clone(),
         payment_method: state.live_payment().map(|it| it.method),
         payment,
+        offline_payments: offline::render(order),
+        surplus_minor: order.surplus_minor(),
         last_payment_error: state.failure.map(|code| PaymentError { code, message: explain(code) }),
         payment_link: state.payment_link.map(hex),
         till: state.till.map(hex),

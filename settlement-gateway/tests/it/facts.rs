@@ -1,6 +1,7 @@
 //! Safety state that is newer than the backup survives every kind of restore.
 
 mod aliases;
+mod offline_orders;
 mod payment_links;
 mod settlements;
 

@@ -35,6 +35,7 @@ mod memory;
 mod mesh;
 mod news;
 mod noted;
+mod offline_orders;
 mod offline_policy;
 mod own;
 mod parts;

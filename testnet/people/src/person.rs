@@ -105,10 +105,21 @@ impl Person {
 
     /// Pays somebody under the grant with that serial.
     pub fn pay_under(&mut self, serial: u16, payee: impl Into<Payee>, minor: u64) -> Made {
-        let Payee { author: payee, sealing } = payee.into();
+        self.pay_request(serial, payee.into(), RequestId([1; 8]), minor)
+    }
+
+    /// Pays a payment request under the grant with that serial.
+    pub fn pay_request(
+        &mut self,
+        serial: u16,
+        payee: Payee,
+        request: RequestId,
+        minor: u64,
+    ) -> Made {
+        let Payee { author: payee, sealing } = payee;
         let plaintext = Plaintext::Payment(Payment {
             payee,
-            request: RequestId([1; 8]),
+            request,
             memo: Text::new("tea").unwrap(),
             category: 0,
             place: None,

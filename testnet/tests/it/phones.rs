@@ -8,6 +8,7 @@ mod family;
 mod groups;
 mod moments;
 mod notify;
+mod orders;
 mod receipts;
 mod statements;
 mod tills;

@@ -10,7 +10,7 @@ import { has, say } from "/page/words.js";
  * @typedef {{ name: string, quantity: number, amount_minor: number }} Item
  * @typedef {{ id: string, status: string, merchant: { name: string, is_verified: boolean }, amount_minor: number, currency: string,
  *   description?: string, reference?: string, items?: Item[], capture_method: string, payment_methods?: string[], wallet_url?: string,
- *   amount_min_minor?: number, amount_max_minor?: number }} View The bank's view of an order or a payment link.
+ *   amount_min_minor?: number, amount_max_minor?: number, paid_at?: number }} View The bank's view of an order or a payment link.
  * @typedef {{ id: string, isLink: boolean, isFromCheckout: boolean, code?: string }} Target `code` pays the order offline.
  * @typedef {{ status?: number, code?: string, message: string }} Failure
  * @typedef {{ target: Target, own: any, balance: any, account: any, list: any[], settle: (payment: any) => void,
@@ -44,7 +44,7 @@ export function explain({ status, code, message }) {
 
 /** @param {string} uri */
 async function readCode(uri) {
-  const [asked, { author }] = await Promise.all([ask("/v1/requests/read", { uri }), ask("/v1/status")]);
+  const [asked, { author }] = await Promise.all([ask("/v1/requests/read", { uri }), ask("/v1/question", { about: "orders" })]);
   return { ...asked, isOwnBank: asked.payee.split("-")[0] === author.split("-")[0] };
 }
 
@@ -62,7 +62,7 @@ export function useOrder({ id, isLink, code: scanned }) {
       const timeout = new Promise((resolve) => { if (scanned) setTimeout(resolve, PATIENCE_MS, { failure: { status: 0 } }); });
       const request = atCheckout(isLink ? `links/${id}` : id).then((view) => ({ view }), (failure) => ({ failure }));
       const { view, failure } = await Promise.race([request, timeout]);
-      const code = view ? codeIn(view.wallet_url) : scanned;
+      const code = codeIn(view?.wallet_url) ?? scanned;
       const asked = code && await readCode(code).catch(() => undefined);
       if (!isOpen) return;
       if (view || !hasView) setState({ view, code, asked, failure });

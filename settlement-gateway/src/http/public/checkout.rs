@@ -3,6 +3,7 @@
 //! Nothing here is limited by IP address, because many payers share one behind a carrier's NAT.
 
 use super::{PublicListener, PublicState};
+use crate::dto::offline_orders::{OfflineCodes, OfflineSubmission};
 use crate::dto::payment_links::{Checkout, CheckoutLink, NewLinkOrder};
 use crate::http::pages::{CHECKOUT, serve_file};
 use crate::service::error::Problem;
@@ -27,6 +28,7 @@ pub(super) fn api() -> Routes<Arc<PublicListener>> {
     Routes::open()
         .tag("Checkout")
         .get("/v1/checkout/{id}", "Preview an order", show_order)
+        .post("/v1/checkout/{id}/offline", "Submit an offline payment", submit_offline)
         .get("/v1/checkout/links/{id}", "Preview a payment link", show_link)
         .told(
             true,
@@ -61,6 +63,14 @@ async fn show_order(
     Path(id): Path<String>,
 ) -> Result<Json<Checkout>, Problem> {
     checkout::view(&public.app, &orders::find(&public.app, &id).await?).await.map(Json)
+}
+
+async fn submit_offline(
+    State(public): PublicState,
+    Path(id): Path<String>,
+    Body(body): Body<OfflineCodes>,
+) -> Result<Json<OfflineSubmission>, Problem> {
+    orders::offline::submit::at_checkout(&public.app, &id, body).await.map(Json)
 }
 
 async fn show_link(

@@ -6,6 +6,7 @@ use super::cash_debts;
 use super::trial_balance::available_balance;
 use crate::base::account_number::AccountNumber;
 use crate::base::format::show_moment;
+use crate::base::terminal_key;
 use crate::dto::accounts::{
     Account, AccountView, Accounts, LinkAccounts, LinkedAccounts, OpenAccount, OpenedAccount,
 };
@@ -159,7 +160,11 @@ pub(crate) fn render(bank: &Bank, customer: &CustomerId, row: &AccountRow) -> Ac
         balance_minor: held(LedgerAccount::Customer(*customer)),
         pending_minor: pending,
         reserved_minor: devices.iter().map(|it| reserved(bank, it, currency)).sum(),
-        devices: devices.iter().map(AuthorId::to_string).collect(),
+        devices: devices
+            .iter()
+            .filter(|it| !terminal_key::is_terminal(bank, &it.key))
+            .map(AuthorId::to_string)
+            .collect(),
         frozen: devices.iter().filter(|it| is_frozen(it)).map(AuthorId::to_string).collect(),
         owes_minor: owes,
         labels: BTreeMap::new(),

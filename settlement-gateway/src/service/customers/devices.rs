@@ -3,6 +3,7 @@
 
 use super::corrections;
 use crate::base::delegate_mark;
+use crate::base::terminal_key;
 use crate::service::accounts::trial_balance::available_balance;
 use crate::service::command::{act, change, read};
 use crate::service::current_customer::AccessLevel::Owner;
@@ -115,8 +116,8 @@ async fn freeze(Call { app, by: me, at: author, .. }: Call) -> Result<Devices, P
     render(&app, &me).await
 }
 
-/// Lists an account's devices, without delegate keys. `asks` is the requesting device, if any, which
-/// is marked `is_this`.
+/// Lists an account's devices, without delegate keys and terminals. `asks` is the requesting device,
+/// if any, which is marked `is_this`.
 pub(crate) fn account_devices(
     bank: &Bank,
     asks: Option<AuthorId>,
@@ -142,5 +143,9 @@ pub(crate) fn account_devices(
         };
         Some((*key, device))
     };
-    keys.into_iter().flatten().filter_map(device).collect()
+    keys.into_iter()
+        .flatten()
+        .filter(|key| !terminal_key::is_terminal(bank, key))
+        .filter_map(device)
+        .collect()
 }

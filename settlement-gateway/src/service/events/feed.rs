@@ -51,7 +51,7 @@ pub(crate) const TYPES: &[&str] = &[
     "refund.settled", "refund.rejected", "refund.contested", "refund.provisional", "refund.returned",
     "request.created", "request.paid", "request.declined", "request.withdrawn", "share.held", "rule.applied",
     "order.created", "order.processing", "order.authorized", "order.paid", "order.payment_failed",
-    "order.cancelled", "order.expired", "order.refunded",
+    "order.cancelled", "order.expired", "order.refunded", "order.offline_payment",
     "request.expired", "voucher.expired", "delegation.expired", "minor.expired",
     "cash.in", "cash.out", "cash.corrected", "account.opened", "device.added", "device.frozen",
     "limit.granted", "limit.released", "review.opened", "review.closed", "clearing.taken", "clearing.paid",

@@ -2,6 +2,7 @@
 
 use super::{find_own, load, require_role};
 use crate::base::delegate_mark;
+use crate::base::terminal_key;
 use crate::dto::mandates::{KeyInvitationResponse, OfflineStatus, Role};
 use crate::service::command::act;
 use crate::service::current_customer::AccessLevel::Authenticated;
@@ -147,7 +148,15 @@ async fn named_devices(app: &Service, accounts: &[Id]) -> Result<Vec<String>, Pr
         return Ok(Vec::new());
     }
     let accounts: Vec<_> = accounts.iter().copied().map(CustomerId).collect();
-    let keys = app.bank.ask(move |bank| own_devices(bank, &accounts)).await?;
+    let devices = app.bank.ask(move |bank| {
+        let terminals = accounts.iter().flat_map(|it| terminal_key::of_account(bank, it));
+        (own_devices(bank, &accounts), terminals.collect::<Vec<_>>())
+    });
+    let (keys, terminals) = devices.await?;
     let named = load_limits(app, Some(keys)).await?.into_iter().filter(|(_, it)| it.is_named);
-    Ok(named.map(|(key, _)| AuthorId { bank: app.number, key }.to_string()).collect())
+    Ok(named
+        .map(|(key, _)| key)
+        .chain(terminals)
+        .map(|key| AuthorId { bank: app.number, key }.to_string())
+        .collect())
 }

@@ -17,7 +17,6 @@ const PAYMENT_PREFIX_BYTES: usize = 6;
 pub(crate) async fn view(app: &Service, order: &Order) -> Result<Checkout, Problem> {
     let (state, details) = (&order.state, &order.details);
     let payment = state.live_payment();
-    let origin = app.public_url.as_deref().unwrap_or_default().trim_end_matches('/');
     Ok(Checkout {
         purchase: purchase(app, state.id, CustomerId(state.account), &state.currency, details)
             .await?,
@@ -38,7 +37,7 @@ pub(crate) async fn view(app: &Service, order: &Order) -> Result<Checkout, Probl
         paid_at: state.paid_at,
         success_url: details.success_url.clone(),
         cancel_url: details.cancel_url.clone(),
-        wallet_url: format!("{origin}/#order={}", PaymentId(state.id)),
+        wallet_url: super::offline::wallet_url(app, order).await,
         asks_place: risk::needs_location(app, Some(CustomerId(state.account))).await?,
     })
 }
@@ -50,6 +49,8 @@ pub(crate) async fn view_link(app: &Service, id: &str) -> Result<CheckoutLink, P
             .await?,
         status: redeem::status(app, &link).await?,
         amount_minor: link.amount_minor,
+        capture_method: link.capture_method,
+        payment_methods: link.payment_methods.clone(),
         amount_min_minor: link.amount_min_minor,
         amount_max_minor: link.amount_max_minor,
     })

@@ -89,6 +89,7 @@ pub(crate) async fn create(
         captured_minor: 0,
         paid_at: None,
         refunded_offline_minor: 0,
+        offline: None,
     };
     // The text is stored first, so that the order never appears without it.
     let fingerprint = details.fingerprint;

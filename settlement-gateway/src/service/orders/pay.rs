@@ -1,6 +1,6 @@
 //! The payer's endpoint of an order.
 
-use super::{find, reload, render};
+use super::{find, offline, reload, render};
 use crate::dto::orders::{OrderResponse, PayOrder, PaymentMethod};
 use crate::service::command::change;
 use crate::service::current_customer::AccessLevel::Authenticated;
@@ -42,6 +42,7 @@ fn describe(operation: OperationBuilder, schemas: &mut Schemas) -> OperationBuil
 pub(crate) async fn pay(call: Call, body: PayOrder) -> Result<OrderResponse, Problem> {
     let (key, Call { app, by: me, at: id, .. }) = (call.reference_or(None)?, call);
     let order = find(&app, &id).await?;
+    offline::watch::refresh(&app, &order).await?;
     let method = body.payment_method.unwrap_or(PaymentMethod::Account);
     let request = Pay {
         from: body.from,
@@ -67,6 +68,8 @@ pub(crate) async fn pay(call: Call, body: PayOrder) -> Result<OrderResponse, Pro
         approval,
         metadata: BTreeMap::new(),
         till: None,
+        offline_payments: Vec::new(),
+        surplus_minor: 0,
         last_payment_error: None,
         ..render(&app, &order)
     })

@@ -1,6 +1,6 @@
 //! Refunds of an order, which are those of its captured payment.
 
-use super::find_own;
+use super::{find_own, offline};
 use crate::base::payment_id::PaymentId;
 use crate::dto::orders::OrderStatus;
 use crate::dto::refunds::{NewRefund, Refund, Refunds};
@@ -36,17 +36,17 @@ async fn create(call: Call, body: NewRefund) -> Result<Refund, Problem> {
         return Err(status_error(state.status, advice));
     }
     let Some(pot) = state.escrow() else {
-        let detail = "this order was paid offline: return the money with a new payment";
-        return Err(Problem::conflict(detail).with_code("paid-offline"));
+        return offline::refunds::create(&app, &me, key, state.id, body).await;
     };
     refunds::create(&app, &me, key, PaymentId(pot.sum()), body, Some(state.id)).await
 }
 
 async fn list(Call { app, by: me, at: id, .. }: Call) -> Result<Refunds, Problem> {
-    let state = find_own(&app, &me, &id).await?.state;
+    let order = find_own(&app, &me, &id).await?;
+    let state = &order.state;
     let refunds = match state.escrow().filter(|_| state.status == OrderStatus::Paid) {
         Some(pot) => refunds::of_payment(&app, &me, PaymentId(pot.sum())).await?,
-        None => Vec::new(),
+        None => offline::refunds::list(&app, &me, &order).await?,
     };
     Ok(Refunds { refunds, next: None })
 }

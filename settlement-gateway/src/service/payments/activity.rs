@@ -5,6 +5,7 @@
 //! postings are omitted.
 
 use super::payment_codes;
+use crate::base::terminal_key;
 use crate::dto::mandates::Via;
 use crate::service::Service;
 use crate::service::error::Problem;
@@ -163,14 +164,16 @@ pub(crate) async fn list_movements(
             Some(MovementCounterparty::Device(author, _)) => Some(author.key),
             _ => None,
         });
-        let standings = journal.standings(Some(&devices.collect::<Vec<_>>()))?;
+        let devices: Vec<_> = devices.collect();
+        let standings = journal.standings(Some(&devices))?;
         let named = standings.into_iter().filter(|(_, held)| held.is_named);
-        journal.sound().map(|()| (lines, named.map(|(key, _)| key).collect::<Vec<_>>()))
+        journal.sound().map(|()| (lines, devices, named.map(|(key, _)| key).collect::<Vec<_>>()))
     });
-    let (mut lines, named) = lines.await?;
+    let (mut lines, devices, named) = lines.await?;
     let customers = app.bank.ask(move |bank| {
         let of = |key: PublicKey| Some((key, bank.authors().get(&key)?.customer));
-        named.into_iter().filter_map(of).collect::<BTreeMap<_, _>>()
+        let terminals = devices.into_iter().filter(|key| terminal_key::is_terminal(bank, key));
+        terminals.chain(named).filter_map(of).collect::<BTreeMap<_, _>>()
     });
     let customers = customers.await?;
     let own = app.number;

@@ -100,6 +100,12 @@ pub(crate) async fn online(
             let original = app.with_db(move |db| payments::refunded_transfer(db, &reference));
             let original = original.await?.or_else(|| holds::refunded_share(&from, &reference));
             extra.refund_of = original.map(|it| PaymentId(it).to_string());
+            if let Some(attempt) = app.with_db(move |db| orders::attempt(db, &reference)).await?
+                && let orders::Source::Offline { entry } = attempt.payment.source
+            {
+                extra.refund_of = Some(Hash(entry).to_string());
+                extra.order = Some(PaymentId(attempt.order).to_string());
+            }
         } else if base.review.is_none() {
             extra.status = status::of_transfer(app, &to).await?;
         }
@@ -157,6 +163,7 @@ async fn offline(
         Some(EntryContent::Refund { original, sum, .. }) => (sum, Some(original.to_string())),
         _ => (header.amount, None),
     };
+    let refunds = app.with_db(move |db| orders::offline::refunds_of(db, &id.0)).await?;
     let base = Payment {
         id: id.to_string(),
         at: received_at.unwrap_or(header.time.into()),
@@ -165,7 +172,10 @@ async fn offline(
         to_name: row.map(|it| it.name).unwrap_or_default(),
         currency: currency.code(),
         amount_minor: amount.minor(),
-        returned_minor: entry.refunds.total().minor(),
+        returned_minor: refunds
+            .iter()
+            .map(|it| it.minor)
+            .fold(entry.refunds.total().minor(), u64::saturating_add),
         memo: None,
         refund: None,
         is_shared: false,

@@ -3,6 +3,7 @@
 
 use super::online_history::{OnlineHistory, OnlinePayment};
 use crate::base::bounds::STATEMENT_LINES_MAX;
+use crate::base::terminal_key;
 use crate::dto::payments::{Payment as PaymentResponse, Payments};
 use crate::service::Service;
 use crate::service::accounts::manage::find;
@@ -90,11 +91,18 @@ pub(crate) async fn list_for_owner(
     if devices.is_empty() {
         return Ok(list);
     }
+    let mut terminals = devices.clone();
+    let terminals = app.bank.ask(move |bank| {
+        terminals.retain(|key| terminal_key::is_terminal(bank, key));
+        terminals
+    });
+    let terminals = terminals.await?;
     let standings = app.with_journal(move |journal| journal.standings(Some(&devices))).await?;
     let named: BTreeSet<PublicKey> = standings
         .into_iter()
         .filter(|(_, device_status)| device_status.is_named)
         .map(|(key, _)| key)
+        .chain(terminals)
         .collect();
     for payment in &mut list.payments {
         let Some(key) = device(payment) else { continue };

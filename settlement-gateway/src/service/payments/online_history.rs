@@ -9,6 +9,7 @@ use crate::service::error::Problem;
 use crate::service::posting::holds::find;
 use crate::service::posting::lookup;
 use crate::service::posting::review_holds::{reads_as_held, review_state};
+use crate::storage::db::orders::offline;
 use crate::storage::db::{Database, change_requests, holds, if_migrated, payments};
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::Bank;
@@ -17,7 +18,7 @@ use hundi_journal::input::{Operation, OperationKind, is_part};
 use hundi_journal::past::EventHistory;
 use hundi_journal::statement::Statement;
 use hundi_journal::transaction::Key;
-use hundi_ledger::id::{BankNumber, NetworkId};
+use hundi_ledger::id::{BankNumber, Hash, NetworkId};
 use hundi_ledger::money::Currency;
 use std::collections::BTreeMap;
 
@@ -178,6 +179,7 @@ impl OnlinePayment {
                 is_refund.then(|| if_migrated(payments::refunded_transfer(db, &reference)));
             let returns =
                 returns.transpose()?.flatten().or(holds::refunded_share(&other, &reference));
+            let of_entry = if is_refund { offline::REFUNDS.get(db, &reference)? } else { None };
             Ok(Payment {
                 id: PaymentId(reference).to_string(),
                 kind: if is_refund { "refund".to_owned() } else { paid.kind },
@@ -186,7 +188,9 @@ impl OnlinePayment {
                 memo: if_migrated(payments::memo_of(db, &reference, &payer))?,
                 by_bank: change_requests::exists(db, &reference)?,
                 request: payment_codes::request(&reference).map(|request| request.to_string()),
-                refund_of: returns.map(|id| PaymentId(id).to_string()),
+                refund_of: returns
+                    .map(|id| PaymentId(id).to_string())
+                    .or(of_entry.map(|it| Hash(it.entry).to_string())),
                 hold,
                 held_until,
                 review,

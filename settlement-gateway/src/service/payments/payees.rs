@@ -5,6 +5,7 @@ use super::aliases::resolve::{self, FoundAlias};
 use super::contacts::{self, ContactPayee};
 use crate::base::account_number::AccountNumber;
 use crate::base::alias_handle::{Form, Handle};
+use crate::base::terminal_key;
 use crate::service::Service;
 use crate::service::account_ref;
 use crate::service::current_customer::{Customer, find_open_account};
@@ -153,6 +154,12 @@ pub(crate) fn decode_payment_code(app: &Service, text: &str) -> Result<PaymentRe
     if asked.network != network || asked.payee.bank != app.number {
         let detail = "this code is from another bank: pay it with your phone's wallet";
         return Err(Problem::conflict(detail).with_code("other-bank"));
+    }
+    if terminal_key::is_pair(&asked.payee.key, &asked.payee_sealing) {
+        // The merchant would get the money, but the order would stay unpaid.
+        let detail =
+            "this code belongs to an order: pay on its checkout page, or update your wallet";
+        return Err(Problem::conflict(detail).with_code("order-code"));
     }
     Ok(asked)
 }

@@ -4,6 +4,7 @@
 use super::pay::read_own_payment;
 use super::payment_codes;
 use crate::base::payment_id::PaymentId;
+use crate::base::terminal_key;
 use crate::service::Service;
 use crate::service::command::read;
 use crate::service::current_customer::{Call, Command};
@@ -148,7 +149,8 @@ async fn sign_receipt(app: &Service, credit: Posting) -> Result<ReceiptCode, Pro
 fn active_devices(bank: &Bank, account: CustomerId) -> Vec<PublicKey> {
     let keys = bank.customers().get(&account).into_iter().flat_map(|it| it.authors.iter().copied());
     let is_active = |key: &PublicKey| bank.authors().get(key).is_some_and(|it| it.freeze.is_none());
-    let mut keys: Vec<_> = keys.filter(is_active).collect();
+    let mut keys: Vec<_> =
+        keys.filter(|key| is_active(key) && !terminal_key::is_terminal(bank, key)).collect();
     keys.sort_by_key(|key| Reverse(bank.authors().get_index_of(key)));
     keys
 }

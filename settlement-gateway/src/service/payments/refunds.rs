@@ -6,7 +6,7 @@
 
 mod read;
 
-pub(crate) use read::of_payment;
+pub(crate) use read::{find, of_payment};
 
 use super::detail::{self, PaymentDetail};
 use super::pay::{decode_entries, read_own_payment};
@@ -56,14 +56,40 @@ pub(crate) fn admin_commands() -> Vec<command::Command> {
 const REASON_BYTES_MAX: usize = 500;
 
 /// Keyed by the refund's idempotency reference, and erased with the account that made it.
-const NOTES: Collection<Notes> = Collection::of("refund notes");
+pub(crate) const NOTES: Collection<Notes> = Collection::of("refund notes");
 
 /// The parts of a refund that the journal does not hold.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
-struct Notes {
+pub(crate) struct Notes {
     reason: Option<String>,
     metadata: Metadata,
     order: Option<String>,
+}
+
+impl Notes {
+    pub(crate) fn new(body: &NewRefund, order: Option<[u8; 16]>) -> Result<Self, Problem> {
+        validate::metadata(&body.metadata)?;
+        let reason = body.reason.as_deref().filter(|it| !it.trim().is_empty());
+        Ok(Self {
+            reason: reason.map(|it| validate::line(it, "reason", REASON_BYTES_MAX)).transpose()?,
+            metadata: body.metadata.clone(),
+            order: order.map(|it| PaymentId(it).to_string()),
+        })
+    }
+
+    /// Call it before posting, so that the refund's event never arrives before its notes.
+    pub(crate) async fn store(
+        &self,
+        app: &Service,
+        key: [u8; 16],
+        account: [u8; 16],
+    ) -> Result<(), Problem> {
+        let new = self.clone();
+        if app.with_db(move |db| NOTES.add(db, &key, Some(account), new)).await? != *self {
+            return Err(key_used("a refund with another order, reason or metadata"));
+        }
+        Ok(())
+    }
 }
 
 /// Responds with the refunded payment, whose `refund` is the new refund's ID.
@@ -71,7 +97,8 @@ async fn refund_payment(call: Call, body: NewRefund) -> Result<PaymentDetail, Pr
     let (key, Call { app, by: me, at: id, .. }) = (call.reference_or(None)?, call);
     if id.parse::<Hash>().is_ok() {
         detail::find(&app, Some(&me), &id).await?;
-        let detail = "this payment was made offline: refund it on the device that received it";
+        let detail =
+            "this payment was made offline: refund its order, or use the device that received it";
         return Err(Problem::conflict(detail).with_code("offline-payment"));
     }
     let refund = create(&app, &me, key, parse(&id, "payment")?, body, None).await?;
@@ -89,14 +116,7 @@ pub(crate) async fn create(
     body: NewRefund,
     order: Option<[u8; 16]>,
 ) -> Result<dto::Refund, Problem> {
-    validate::metadata(&body.metadata)?;
-    let recalled = decode_entries(&body.entries)?;
-    let reason = body.reason.filter(|it| !it.trim().is_empty());
-    let notes = Notes {
-        reason: reason.map(|it| validate::line(&it, "reason", REASON_BYTES_MAX)).transpose()?,
-        metadata: body.metadata,
-        order: order.map(|it| PaymentId(it).to_string()),
-    };
+    let (notes, recalled) = (Notes::new(&body, order)?, decode_entries(&body.entries)?);
     let (paid, PaymentId(transfer)) = read_own_payment(app, me, &payment.to_string()).await?;
     if is_part(&transfer) {
         // Refunds skip KYC limits and risk rules, so refunding a refund would move money unchecked.
@@ -130,11 +150,7 @@ pub(crate) async fn create(
         None => (transfer, None),
     };
     let part = reserve_part(app, (transfer, funding), key, requested_minor).await?;
-    // Stored first, so that the refund's event never arrives before them.
-    let new = notes.clone();
-    if app.with_db(move |db| NOTES.add(db, &key, Some(account), new)).await? != notes {
-        return Err(key_used("a refund with another reason or other metadata"));
-    }
+    notes.store(app, key, account).await?;
     let refund = Refund {
         key,
         transfer,

@@ -3,6 +3,7 @@
 
 use super::offline_review;
 use crate::base::delegate_mark;
+use crate::base::terminal_key;
 use crate::service::Service;
 use crate::service::error::Problem;
 use crate::storage::db::delegate_keys::KEYS;
@@ -101,5 +102,7 @@ pub(crate) fn unspent(author: &Author, at: u64) -> u64 {
 /// Lists the devices of `accounts`, without delegate keys.
 pub(crate) fn own_devices(bank: &Bank, accounts: &[CustomerId]) -> Vec<PublicKey> {
     let keys = accounts.iter().filter_map(|it| bank.customers().get(it)).flat_map(|it| &it.authors);
-    keys.filter(|key| !delegate_mark::is_marked(bank, key)).copied().collect()
+    keys.filter(|key| !delegate_mark::is_marked(bank, key) && !terminal_key::is_terminal(bank, key))
+        .copied()
+        .collect()
 }

@@ -10,6 +10,8 @@ use crate::service::Service;
 use crate::service::error::Problem;
 use crate::service::posting::status;
 use crate::storage::db::mandates::{self, Id};
+use crate::storage::db::orders;
+use hundi_journal::account::CustomerId;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -29,6 +31,9 @@ type LabelledPayment = Extended<Payment, Labels>;
 #[derive(Debug, Serialize, ToSchema)]
 struct Labels {
     status: PaymentStatus,
+    /// While the payment authorizes an order: the time at which the money returns to the payer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    capture_before: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     via: Option<Via>,
 }
@@ -60,7 +65,16 @@ pub(crate) async fn label(app: &Service, page: Payments) -> Result<LabelledPayme
             Some(to) if is_transfer => status::of_transfer(app, &to).await?,
             _ => status::of_standing(&base.standing),
         };
-        labelled.push(Extended { base, extra: Labels { status, via } });
+        let capture_before = capture_deadline(app, &base).await?;
+        labelled.push(Extended { base, extra: Labels { status, capture_before, via } });
     }
     Ok(LabelledPayments { account, currency, payments: labelled, next })
+}
+
+async fn capture_deadline(app: &Service, payment: &Payment) -> Result<Option<u64>, Problem> {
+    let escrow =
+        payment.held_until.and(payment.other_account.as_ref()).and_then(|it| it.parse().ok());
+    let Some(CustomerId(escrow)) = escrow else { return Ok(None) };
+    let attempt = app.with_db(move |db| orders::attempt(db, &escrow)).await?;
+    Ok(attempt.filter(|it| !it.payment.needs_review).and(payment.held_until))
 }

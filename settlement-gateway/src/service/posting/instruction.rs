@@ -10,7 +10,7 @@ use crate::storage::db::payments::memo_key;
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::{Actor, CoverRelease, EscrowId, HoldInput, HoldTerms};
 use hundi_journal::input::{Input, Operation, OperationKind, Refund, part_of};
-use hundi_ledger::money::Amount;
+use hundi_ledger::money::{Amount, Currency};
 
 /// A request to move money, with the checks to run before posting it. Each constructor selects the
 /// checks for its kind of transaction.
@@ -112,6 +112,25 @@ impl Instruction {
             switches: Some((from, &[PaymentFeature::Refunds])),
             payee: Some(to),
             ..Self::unchecked(part_of(&refund.transfer, refund.part), Input::Refund(refund))
+        }
+    }
+
+    /// Builds a refund of an order's offline payment. The caller checks that so much was paid.
+    pub(crate) fn offline_refund(
+        me: &Customer,
+        reference: [u8; 16],
+        (currency, amount): (Currency, Amount),
+        [from, to]: [CustomerId; 2],
+    ) -> Self {
+        let kind = OperationKind::Transfer { from, to };
+        Self {
+            pause: PauseCheck::Session(me.is_paused),
+            switches: Some((from, &[PaymentFeature::Refunds])),
+            payee: Some(to),
+            ..Self::unchecked(
+                reference,
+                Input::Operate(Operation { kind, currency, amount, reference }),
+            )
         }
     }
 

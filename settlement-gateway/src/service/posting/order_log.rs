@@ -6,7 +6,7 @@
 
 use super::holds;
 use super::instruction::Instruction;
-use super::transfer::posting_error;
+use super::transfer::{insufficient_funds, posting_error};
 use crate::bank::handle::AskBankError;
 use crate::dto::orders::{CaptureMethod, Failure, OrderStatus, PaymentMethod};
 use crate::service::Service;
@@ -226,7 +226,7 @@ fn authorized(next: State) -> State {
     State { status: OrderStatus::Authorized, payment, ..next }
 }
 
-fn captured(next: State, captured_minor: u64) -> State {
+pub(crate) fn captured(next: State, captured_minor: u64) -> State {
     let paid_at = Some(next.changed_micros / 1_000_000);
     State { status: OrderStatus::Paid, captured_minor, paid_at, ..authorized(next) }
 }
@@ -250,7 +250,11 @@ fn note(state: &State) -> Input {
     Input::Note(Fact::Order(state.clone().into()).encode(state.record_id(), state.changed_micros))
 }
 
-async fn commit(app: &Service, instruction: Instruction, next: &State) -> Result<bool, Problem> {
+pub(crate) async fn commit(
+    app: &Service,
+    instruction: Instruction,
+    next: &State,
+) -> Result<bool, Problem> {
     let instruction = Instruction {
         unused_record: Some(next.record_id()),
         records: vec![note(next)],
@@ -270,6 +274,9 @@ async fn finish(
         Err(AskBankError::Refused(
             HandleError::Operate(OperateError::Reference) | HandleError::Hold(HoldError::Ended(_)),
         )) => Ok(false),
+        Err(AskBankError::Refused(HandleError::Operate(OperateError::Funds(_)))) => {
+            Err(insufficient_funds())
+        }
         Err(error) => {
             Err(posting_error(error, parse_currency(&next.currency).map_err(Problem::internal)?))
         }

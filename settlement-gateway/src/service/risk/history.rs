@@ -4,6 +4,7 @@
 //! events with the same code, so a backtest matches live behaviour.
 
 use crate::base::delegate_mark;
+use crate::base::terminal_key;
 use crate::dto::risk::{ReviewCause, State};
 use crate::service::Service;
 use crate::service::accounts::device_owners::DeviceOwners;
@@ -172,7 +173,8 @@ fn devices(bank: &Bank, account: &CustomerId, now: u64) -> Vec<(PublicKey, Devic
         is_phone.then(|| (*key, Device { since, stopped: author.freeze.map(|_| 0), contradicted }))
     };
     let keys = bank.customers().get(account).into_iter().flat_map(|it| &it.authors);
-    let mut devices: Vec<_> = keys.filter_map(device).collect();
+    let mut devices: Vec<_> =
+        keys.filter(|key| !terminal_key::is_terminal(bank, key)).filter_map(device).collect();
     devices.sort_by_key(|(_, device)| Reverse(device.since));
     devices
 }

@@ -20,6 +20,7 @@ use crate::storage::db::cash_debts::DeferredCorrection;
 use crate::storage::db::compat::Token;
 use crate::storage::db::delegate_keys::DelegateKey;
 use crate::storage::db::mandate_log;
+use crate::storage::db::orders::offline::Terminal;
 use crate::storage::db::payments::RefundKey;
 use crate::storage::db::projection::{OUTBOX, VERSIONS, set_version_stmts};
 use crate::storage::db::revocations::Credential;
@@ -164,6 +165,8 @@ pub(crate) enum Fact {
     LinkDeactivated {
         link: Id,
     },
+    /// Assigns a terminal to a merchant's account. It precedes the terminal's enrolment.
+    Terminal(Terminal),
 }
 
 /// The assignment of an account to a customer login.
@@ -218,6 +221,7 @@ impl Fact {
             | Self::AliasClaimed(_)
             | Self::AliasRevoked { .. }
             | Self::DelegateKey(_)
+            | Self::Terminal(_)
             | Self::Order(_)
             | Self::Revoked { .. }
             | Self::SecretRetired { .. }
@@ -244,6 +248,7 @@ impl Fact {
             self,
             Self::Till(_)
                 | Self::DelegateKey(_)
+                | Self::Terminal(_)
                 | Self::TillExplained { .. }
                 | Self::Order(_)
                 | Self::AliasClaimed(_)

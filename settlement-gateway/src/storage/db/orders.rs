@@ -2,6 +2,7 @@
 //! is stored here alone, and is erased with the merchant.
 
 pub(crate) mod index;
+pub(crate) mod offline;
 pub(crate) mod project;
 
 use super::Database;
@@ -21,7 +22,7 @@ const ORDERS: Collection<Order> = Collection::of("order");
 pub(crate) const DETAILS: Collection<Details> = Collection::of("order details");
 /// Order IDs by idempotency key.
 pub(crate) const KEYS: Collection<Id> = Collection::of("order key");
-/// Keyed by escrow account or offline entry, and indexed by the payer's reference.
+/// Keyed by escrow account, offline entry or offline refund, and indexed by the payer's reference.
 const ATTEMPTS: Collection<Attempt> = Collection::of("order attempt");
 
 /// One version of an order. It is stored in the journal: do not change its fields or their order.
@@ -53,6 +54,8 @@ pub(crate) struct State {
     pub(crate) captured_minor: u64,
     pub(crate) paid_at: Option<u64>,
     pub(crate) refunded_offline_minor: u64,
+    /// The offline payment or refund that this version records.
+    pub(crate) offline: Option<offline::Change>,
 }
 
 #[derive(
@@ -93,6 +96,7 @@ pub(crate) struct Order {
     pub(crate) state: State,
     /// The amount of each online refund, by its index.
     pub(crate) refunds: BTreeMap<u8, u64>,
+    pub(crate) offline: offline::History,
     #[serde(skip)]
     pub(crate) details: Details,
 }
@@ -113,6 +117,7 @@ impl State {
             version: self.version.saturating_add(1),
             changed_micros: now_micros.max(self.changed_micros.saturating_add(1)),
             payment: self.live_payment(),
+            offline: None,
             ..self.clone()
         }
     }

@@ -3,6 +3,7 @@
 
 use super::cursor::Cursor;
 use super::{BROADCAST_ACCOUNT, RESTORED};
+use crate::base::terminal_key;
 use crate::dto::events::{Event, Posting};
 use crate::service::Service;
 use crate::service::accounts::cash_slips;
@@ -138,7 +139,9 @@ impl JournalSnapshot {
                 Some(("account.opened".to_owned(), customer.to_string(), Vec::new()))
             }
             Change::Restored { .. } => Some((RESTORED.to_owned(), String::new(), Vec::new())),
-            Change::Enrolled { author, .. } => of_device("device.added", *author),
+            Change::Enrolled { author, sealing, .. } if !terminal_key::is_pair(author, sealing) => {
+                of_device("device.added", *author)
+            }
             Change::Frozen { author, .. } => of_device("device.frozen", *author),
             Change::Contradicted { author, proof: Some(_), .. } => {
                 of_device("review.opened", *author)

@@ -11,6 +11,7 @@ use crate::service::payments::list::{self, PaymentFilter};
 use crate::service::payments::{detail, pay};
 use crate::service::posting::lookup;
 use crate::service::{Service, parse};
+use crate::storage::db::orders::offline;
 use hundi_journal::event::Change;
 use hundi_journal::input::{is_part, part_of};
 use hundi_journal::past::Topic;
@@ -55,6 +56,8 @@ pub(super) async fn list_for_payment(Call { app, by, at, .. }: Call) -> Result<R
             let entry = app.bank.ask(move |bank| bank.entry(&id)).await?;
             let ids = entry.iter().flat_map(|it| it.refunds.standing());
             let mut ids: Vec<_> = ids.map(|(id, _)| id.to_string()).collect();
+            let of_order = app.with_db(move |db| offline::refunds_of(db, &id.0)).await?;
+            ids.extend(of_order.iter().map(|it| PaymentId(it.reference()).to_string()));
             ids.reverse();
             find_all(&app, &by, ids).await?
         }
@@ -88,7 +91,7 @@ pub(super) async fn show<By: Caller>(call: command::Call<By>) -> Result<Refund, 
     find(&call.app, call.by.customer(), &call.at).await
 }
 
-pub(super) async fn find(
+pub(crate) async fn find(
     app: &Service,
     reader: Option<&Customer>,
     id: &str,
@@ -123,6 +126,12 @@ async fn notes(app: &Service, reference: [u8; 16]) -> Result<Notes, Problem> {
         let event = past.about(&network, &Topic::Operation(reference), u64::MAX, 1).pop();
         journal.sound().map(|()| event.map(|it| it.change))
     });
-    let Some(Change::RefundPosted { refund }) = change.await? else { return Ok(Notes::default()) };
-    Ok(app.with_db(move |db| NOTES.get(db, &refund.key)).await?.unwrap_or_default())
+    let key = match change.await? {
+        Some(Change::RefundPosted { refund }) => Some(refund.key),
+        _ => app.with_db(move |db| offline::REFUNDS.get(db, &reference)).await?.map(|it| it.key),
+    };
+    Ok(app
+        .with_db(move |db| key.map_or(Ok(None), |key| NOTES.get(db, &key)))
+        .await?
+        .unwrap_or_default())
 }

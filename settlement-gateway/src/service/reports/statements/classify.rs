@@ -7,6 +7,7 @@ use crate::service::accounts::recovered::RecoveryHistory;
 use crate::service::error::Problem;
 use crate::service::period::DateRange;
 use crate::service::safety::projection;
+use crate::storage::db::orders::offline;
 use crate::storage::db::{holds, payments};
 use crate::storage::journal::AccountRow;
 use hundi_journal::account::{Account, CustomerId};
@@ -16,7 +17,7 @@ use hundi_journal::movements::{Movement, Period};
 use hundi_journal::past::{EventHistory, Topic};
 use hundi_journal::state::EntryContent;
 use hundi_journal::transaction::Key;
-use hundi_ledger::id::NetworkId;
+use hundi_ledger::id::{Hash, NetworkId};
 use hundi_statement::Kind;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
@@ -90,7 +91,10 @@ pub(crate) async fn read(
             {
                 let share = || holds::refunded_share(&customer(&movement.other?)?, &reference);
                 let original = payments::refunded_transfer(db, &reference)?.or_else(share);
-                class.payment = id(&Key::Operation(original.unwrap_or(reference)));
+                class.payment = match offline::REFUNDS.get(db, &reference)? {
+                    Some(refund) => Hash(refund.entry).to_string(),
+                    None => id(&Key::Operation(original.unwrap_or(reference))),
+                };
             }
         }
         Ok((period, classes))

@@ -5,6 +5,7 @@ use crate::dto::cash::CountAdjustment;
 use crate::storage::db::consents::purge_stmts;
 use crate::storage::db::delegate_keys::KEYS;
 use crate::storage::db::guardians::{self, Link};
+use crate::storage::db::orders::offline::TERMINALS;
 use crate::storage::db::payment_links::DEACTIVATED;
 use crate::storage::db::rows::SqlStatement;
 use crate::storage::db::vouchers::cancel_stmt;
@@ -72,6 +73,7 @@ impl Fact {
                 })]
             }
             Self::Mandate(ref entry) => mandates::apply_stmts(db, entry)?,
+            Self::Terminal(it) => vec![TERMINALS.adding(&it.sealing, Some(it.account), &it)?],
             Self::DelegateKey(it) => vec![KEYS.adding(&it.key, Some(it.mandate), &it)?],
             Self::Category { account, mcc } => mandates::category_stmts(&account, mcc)?,
             // The projection builds these, because they need the journal event.

@@ -1,7 +1,7 @@
 //! Projects an order's journal events into its row, its indexes and the event feed. They commit
 //! together with the projection's cursor, so no event is lost.
 
-use super::{ATTEMPTS, Attempt, DETAILS, Id, KEYS, ORDERS, Order, Source, State, index};
+use super::{ATTEMPTS, Attempt, DETAILS, Id, KEYS, ORDERS, Order, Source, State, index, offline};
 use crate::base::payment_id::PaymentId;
 use crate::dto::orders::{CaptureMethod, Failure, OrderStatus};
 use crate::storage::db::collections::Collection;
@@ -27,6 +27,7 @@ pub(crate) fn version_stmts(db: &dyn Database, event: &Event, state: &State) -> 
     let order = Order {
         state: state.clone(),
         refunds: before.map(|it| it.refunds.clone()).unwrap_or_default(),
+        offline: before.map(|it| it.offline.clone()).unwrap_or_default().with(state.offline),
         details: DETAILS.get(db, &state.id)?.unwrap_or_default(),
     };
     let mut all = store_stmts(stored.as_ref(), &order)?;
@@ -34,6 +35,7 @@ pub(crate) fn version_stmts(db: &dyn Database, event: &Event, state: &State) -> 
         all.extend([KEYS.forgetting(&state.key), KEYS.adding(&state.key, None, &state.id)?]);
     }
     all.extend(attempt_stmts(state)?);
+    all.extend(offline::index_stmts(state)?);
 
     let (before, mut first_time) = (before.map(|it| &it.state), Vec::new());
     if let Some((kind, occurrence)) = merchant_event(before, state) {
@@ -116,7 +118,8 @@ fn merchant_event(before: Option<&State>, state: &State) -> Option<(&'static str
         (Some(it), status)
             if (it.status, it.failure, it.refused) == (status, state.failure, state.refused) =>
         {
-            return None;
+            let is_entry = matches!(state.offline, Some(offline::Change::Entry(_)));
+            return is_entry.then_some(("order.offline_payment", occurrence));
         }
         (_, OrderStatus::Open) => ("order.payment_failed", occurrence),
         (_, OrderStatus::Processing) => ("order.processing", occurrence),

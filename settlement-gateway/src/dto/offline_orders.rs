@@ -1,0 +1,58 @@
+//! Offline payments of orders.
+
+use borsh::{BorshDeserialize, BorshSerialize};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+// Stored in the journal: only append variants.
+/// `pending` means that the payer has spent the money twice, and a review decides.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+#[derive(BorshSerialize, BorshDeserialize)]
+pub(crate) enum OfflinePaymentStatus {
+    Pending,
+    Succeeded,
+    Failed,
+}
+
+/// An offline payment that names an order. A wallet may split one amount into several.
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct OfflinePayment {
+    /// The payment's ID.
+    pub(crate) id: String,
+    pub(crate) status: OfflinePaymentStatus,
+    /// The amount, in minor units.
+    pub(crate) amount_minor: u64,
+}
+
+/// The QR codes that a payer's wallet shows for an offline payment.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct OfflineCodes {
+    /// All codes scanned so far, in any order. Each starts with `HUNDI*`.
+    pub(crate) codes: Vec<String>,
+}
+
+/// `incomplete`: scan more codes. `surplus`: the merchant has the money, but it does not pay the
+/// order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum OfflineOutcome {
+    Incomplete,
+    Processing,
+    Paid,
+    Surplus,
+    Rejected,
+}
+
+/// The result of submitting an offline payment's codes.
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct OfflineSubmission {
+    pub(crate) status: OfflineOutcome,
+    /// The order's ID, once the payment is complete.
+    pub(crate) order: Option<String>,
+    /// The number of different codes received.
+    pub(crate) read: usize,
+    /// The number of codes that the payment has.
+    pub(crate) of: usize,
+}

@@ -1,0 +1,164 @@
+//! Refunds of offline payments. A terminal cannot sign one, so each is a transfer to the payer's
+//! account. It commits with the order's next version, which keeps concurrent refunds within what
+//! was paid.
+
+use crate::base::payment_id::PaymentId;
+use crate::dto::orders::OrderResponse;
+use crate::dto::refunds::{self as dto, NewRefund};
+use crate::service::Service;
+use crate::service::command::act;
+use crate::service::current_customer::AccessLevel::Authenticated;
+use crate::service::current_customer::{Call, Command, Customer};
+use crate::service::error::Problem;
+use crate::service::orders::{find_own, reload, render};
+use crate::service::payments::pay::decode_entries;
+use crate::service::payments::refunds::{self, NOTES, Notes};
+use crate::service::policy::enforce;
+use crate::service::posting::instruction::Instruction;
+use crate::service::posting::order_log::{self, RETRIES_MAX, contended, missing};
+use crate::service::posting::transfer::key_used;
+use crate::storage::db::orders::offline::{Change, REFUNDS, Refund, RefundKind};
+use crate::storage::db::orders::{Id, Order, Payment, Source, State, derive_id};
+use hundi_journal::account::CustomerId;
+use hundi_journal::input::PARTS_MAX;
+use hundi_ledger::money::Amount;
+
+pub(super) fn command() -> Command {
+    act(
+        Authenticated,
+        "/v1/orders/{id}/return-surplus",
+        "Return an order's surplus to its payers",
+        return_surplus,
+    )
+    .payment_attempt()
+}
+
+/// Refunds an order that was paid offline, at most once per idempotency `key`.
+pub(crate) async fn create(
+    app: &Service,
+    me: &Customer,
+    key: Id,
+    id: Id,
+    body: NewRefund,
+) -> Result<dto::Refund, Problem> {
+    let (notes, recalled) = (Notes::new(&body, Some(id))?, decode_entries(&body.entries)?);
+    for _ in 0..RETRIES_MAX {
+        let order = reload(app, id).await?;
+        if let Some(made) = order.offline.refunds.iter().find(|it| it.key == key) {
+            if (made.kind == RefundKind::Amount).then_some(made.minor) != body.amount_minor {
+                return Err(key_used("a different refund"));
+            }
+            notes.store(app, key, order.state.account).await?;
+            return read(app, me, made).await;
+        }
+        let refund = plan(&order, key, body.amount_minor)?;
+        let reference = refund.reference();
+        notes.store(app, key, order.state.account).await?;
+        if let Err(problem) = post(app, me, &order.state, refund, recalled.clone()).await {
+            if !problem.is_server_error()
+                && app.with_db(move |db| REFUNDS.get(db, &reference)).await?.is_none()
+            {
+                app.with_db(move |db| NOTES.forget(db, &key)).await?;
+            }
+            return Err(problem);
+        }
+    }
+    Err(contended())
+}
+
+fn plan(order: &Order, key: Id, requested_minor: Option<u64>) -> Result<Refund, Problem> {
+    let Some(Payment { source: Source::Offline { entry }, payer: Some(payer), .. }) =
+        order.state.payment
+    else {
+        return Err(missing());
+    };
+    let left = order.state.captured_minor.saturating_sub(order.refunded_minor());
+    let detail = match requested_minor {
+        Some(0) => {
+            return Err(Problem::input("the refund must be greater than zero").with_code("amount"));
+        }
+        _ if left == 0 => "this order is already fully refunded".to_owned(),
+        _ if of_order(order).count() >= PARTS_MAX.into() => {
+            format!("this order already has the maximum of {PARTS_MAX} refunds")
+        }
+        Some(minor) if minor > left => {
+            format!("this exceeds what is left to refund: `amount_minor` can be at most {left}")
+        }
+        Some(minor) => return Ok(Refund { key, entry, payer, minor, kind: RefundKind::Amount }),
+        None => return Ok(Refund { key, entry, payer, minor: left, kind: RefundKind::Remainder }),
+    };
+    Err(Problem::conflict(detail).with_code("returned"))
+}
+
+/// Lists the refunds that count towards `refunded_minor`, newest first.
+fn of_order(order: &Order) -> impl Iterator<Item = &Refund> {
+    order.offline.refunds.iter().rev().filter(|it| it.kind != RefundKind::Surplus)
+}
+
+pub(crate) async fn list(
+    app: &Service,
+    me: &Customer,
+    order: &Order,
+) -> Result<Vec<dto::Refund>, Problem> {
+    let mut all = Vec::new();
+    for refund in of_order(order).collect::<Vec<_>>() {
+        all.push(read(app, me, refund).await?);
+    }
+    Ok(all)
+}
+
+async fn read(app: &Service, me: &Customer, refund: &Refund) -> Result<dto::Refund, Problem> {
+    refunds::find(app, Some(me), &PaymentId(refund.reference()).to_string()).await
+}
+
+/// Needs no idempotency key, because a repeated request finds no surplus.
+async fn return_surplus(Call { app, by: me, at: id, .. }: Call) -> Result<OrderResponse, Problem> {
+    let order = find_own(&app, &me, &id).await?;
+    // A payer whose account is closed must not keep the others from their money.
+    let mut result = Ok(());
+    for (entry, _) in order.surplus() {
+        result = result.and(return_to(&app, &me, order.state.id, entry.payer).await);
+    }
+    result?;
+    Ok(render(&app, &reload(&app, order.state.id).await?))
+}
+
+async fn return_to(app: &Service, me: &Customer, id: Id, payer: Id) -> Result<(), Problem> {
+    for _ in 0..RETRIES_MAX {
+        let order = reload(app, id).await?;
+        let Some((entry, minor)) = order.surplus().into_iter().find(|(it, _)| it.payer == payer)
+        else {
+            return Ok(());
+        };
+        let earlier = order.offline.refunds.iter().filter(|it| it.payer == payer).count() as u64;
+        let key = derive_id(&[b"surplus", &entry.id, &earlier.to_be_bytes()]);
+        let refund = Refund { key, entry: entry.id, payer, minor, kind: RefundKind::Surplus };
+        post(app, me, &order.state, refund, Vec::new()).await?;
+    }
+    Err(contended())
+}
+
+/// Posts a refund, unless the order has changed since `state`.
+async fn post(
+    app: &Service,
+    me: &Customer,
+    state: &State,
+    refund: Refund,
+    recalled: Vec<Vec<u8>>,
+) -> Result<(), Problem> {
+    let ends = [state.account, refund.payer].map(CustomerId);
+    let currency = me.account(Some(&ends[0].to_string()))?.1.currency;
+    enforce::check_refund(app, me, refund.key, (ends[1], refund.minor)).await?;
+    let mut next =
+        State { offline: Some(Change::Refund(refund)), ..state.next(app.clock.micros()) };
+    if refund.kind != RefundKind::Surplus {
+        next.refunded_offline_minor = next.refunded_offline_minor.saturating_add(refund.minor);
+    }
+    let instruction = Instruction::offline_refund(
+        me,
+        refund.reference(),
+        (currency, Amount::new(refund.minor)?),
+        ends,
+    );
+    order_log::commit(app, Instruction { recalled, ..instruction }, &next).await.map(drop)
+}

@@ -1,0 +1,154 @@
+//! Settles the offline payment that a payer shows to the checkout page or the merchant's till.
+
+use super::{record, watch};
+use crate::base::payment_id::PaymentId;
+use crate::base::terminal_key;
+use crate::dto::offline_orders::{
+    OfflineCodes, OfflineOutcome, OfflinePaymentStatus as Status, OfflineSubmission,
+};
+use crate::dto::orders::OrderStatus;
+use crate::service::command::change;
+use crate::service::current_customer::AccessLevel::Authenticated;
+use crate::service::current_customer::{Call, Command};
+use crate::service::error::Problem;
+use crate::service::{Service, orders};
+use crate::storage::db::orders::offline::Entry;
+use crate::storage::db::orders::{Order, State};
+use hundi_journal::account::CustomerId;
+use hundi_journal::output::Verdict;
+use hundi_journal::prepare::Submission;
+use hundi_ledger::id::Hash;
+use hundi_ledger::offer::Offer;
+use hundi_ledger::record::item::Item;
+use hundi_node::code::{CODES_MAX, Progress, Reader};
+use hundi_node::engine::ask;
+
+pub(super) fn command() -> Command {
+    change(
+        Authenticated,
+        "/v1/offline-payments",
+        "Submit an offline payment for one of your orders",
+        at_till,
+    )
+}
+
+async fn at_till(
+    Call { app, by: me, .. }: Call,
+    body: OfflineCodes,
+) -> Result<OfflineSubmission, Problem> {
+    let accounts = me.all_accounts();
+    let own = accounts.clone();
+    if app
+        .bank
+        .ask(move |bank| own.iter().all(|it| terminal_key::of_account(bank, it).is_empty()))
+        .await?
+    {
+        return Err(other_order());
+    }
+    submit(&app, &body.codes, &|state| accounts.contains(&CustomerId(state.account))).await
+}
+
+/// Needs no login, because the payer has signed the payment.
+pub(crate) async fn at_checkout(
+    app: &Service,
+    id: &str,
+    body: OfflineCodes,
+) -> Result<OfflineSubmission, Problem> {
+    let order = orders::find(app, id).await?;
+    if !order.state.accepts_offline() {
+        let detail = "this order cannot be paid offline: choose another way to pay";
+        return Err(Problem::conflict(detail).with_code("payment-method"));
+    }
+    watch::refresh(app, &order).await?;
+    submit(app, &body.codes, &|state| state.id == order.state.id).await
+}
+
+async fn submit(
+    app: &Service,
+    codes: &[String],
+    is_expected: &(dyn Fn(&State) -> bool + Sync),
+) -> Result<OfflineSubmission, Problem> {
+    let Progress { messages, read, of, .. } = read_codes(codes)?;
+    if read < of {
+        return Ok(OfflineSubmission { status: OfflineOutcome::Incomplete, order: None, read, of });
+    }
+    let (mut order, mut entries) = (None::<Order>, Vec::new());
+    for id in settle(app, &messages).await? {
+        let (named, entry) = record(app, id).await?.ok_or_else(other_order)?;
+        if !is_expected(&named.state) || order.is_some_and(|it| it.state.id != named.state.id) {
+            return Err(other_order());
+        }
+        order = Some(named);
+        entries.push(entry);
+    }
+    let order = order.ok_or_else(no_payment)?;
+    Ok(OfflineSubmission {
+        status: outcome(&order, &entries),
+        order: Some(PaymentId(order.state.id).to_string()),
+        read,
+        of,
+    })
+}
+
+fn read_codes(codes: &[String]) -> Result<Progress, Problem> {
+    if codes.len() > CODES_MAX {
+        let detail = format!("a payment has at most {CODES_MAX} codes: send each one once");
+        return Err(Problem::input(detail).with_code("no-payment"));
+    }
+    let mut reader = Reader::default();
+    let last = codes.iter().try_fold(None, |_, code| reader.take(code).map(Some));
+    last.ok().flatten().ok_or_else(no_payment)
+}
+
+/// Submits the entries in a wallet's messages to the journal, and returns their IDs.
+async fn settle(app: &Service, messages: &[Vec<u8>]) -> Result<Vec<Hash>, Problem> {
+    let (mut ids, mut items) = (Vec::new(), Vec::new());
+    for offer in messages.iter().filter_map(|it| Offer::decode(it.get(1..)?).ok()) {
+        let Ok(Item::Entry(entry)) = Item::decode(&app.network, &offer.entry) else {
+            return Err(no_payment());
+        };
+        if entry.header().author.bank != app.number {
+            let detail = "a payment from another bank cannot pay an order: the shop gets it on its statement when the banks clear";
+            return Err(Problem::conflict(detail).with_code("other-bank"));
+        }
+        ids.push(entry.id());
+        items.push(offer.entry.to_vec());
+    }
+    // A rebuild recovers entries from the mesh.
+    app.daemon.command(ask::Publish { items: items.clone() }).await.map_err(|_| try_later())?;
+    for verdict in app.bank.submit(Submission::decode(&app.network, &items)).await?.verdicts {
+        match verdict {
+            Verdict::Decided { .. } | Verdict::Held { .. } => {}
+            Verdict::Later(_) => return Err(try_later()),
+            _ => return Err(no_payment()),
+        }
+    }
+    Ok(ids)
+}
+
+fn outcome(order: &Order, entries: &[Entry]) -> OfflineOutcome {
+    let has = |status| entries.iter().any(|it| it.status == status);
+    let is_payer = entries.iter().all(|it| order.state.offline_payer() == Some(it.payer));
+    match order.state.status {
+        _ if has(Status::Failed) => OfflineOutcome::Rejected,
+        _ if has(Status::Pending) => OfflineOutcome::Processing,
+        OrderStatus::Paid if is_payer => OfflineOutcome::Paid,
+        _ => OfflineOutcome::Surplus,
+    }
+}
+
+fn no_payment() -> Problem {
+    let detail =
+        "this is not a valid payment: scan or copy all codes that the wallet shows after paying";
+    Problem::input(detail).with_code("no-payment")
+}
+
+fn other_order() -> Problem {
+    let detail =
+        "this payment is for something else: have the payer scan the order's code and pay that";
+    Problem::conflict(detail).with_code("other-order")
+}
+
+fn try_later() -> Problem {
+    Problem::unavailable("the bank cannot settle this payment just now: submit it again later")
+}

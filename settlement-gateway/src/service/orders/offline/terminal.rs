@@ -1,0 +1,167 @@
+//! The link that wallets scan, and the terminal that its offline code pays.
+//!
+//! A merchant's own phone cannot be the payee: there may be none, and it would refuse a request
+//! that it did not make. The terminal's enrolment grant carries the merchant's name, which payers
+//! verify offline. A grant never changes, so a new name or bank key needs a new terminal.
+
+use crate::bank::handle::AskBankError;
+use crate::base::payment_id::PaymentId;
+use crate::base::terminal_key;
+use crate::dto::orders::OrderStatus;
+use crate::service::current_customer::find_open_account;
+use crate::service::error::Problem;
+use crate::service::safety::durability;
+use crate::service::safety::recovery_records::{self, Fact};
+use crate::service::{Service, signing};
+use crate::storage::db::orders::Order;
+use crate::storage::db::orders::offline::Terminal;
+use hundi_journal::account::{Account, CustomerId};
+use hundi_journal::input::Input;
+use hundi_ledger::codec::{self, List, Text};
+use hundi_ledger::id::{AuthorId, SealingKey, Serial};
+use hundi_ledger::limits::NAME_BYTES_MAX;
+use hundi_ledger::money::{Amount, Currency};
+use hundi_ledger::record::Signed;
+use hundi_ledger::record::grant::Grant;
+use hundi_ledger::record::item::Item;
+use hundi_ledger::replica::Key;
+use hundi_ledger::request::{PaymentRequest, REQUEST_VERSION};
+
+const HOUR: u64 = 3_600;
+/// The longest life of a code. Wallets treat one that lasts more than a day as reusable.
+const CODE_HOURS_MAX: u64 = 12;
+/// Keeps the QR code coarse enough for a cheap camera.
+const MEMO_BYTES_MAX: usize = 48;
+
+/// Returns the link that opens an order in the wallet. The offline code comes last, where wallets
+/// that know no orders find it.
+pub(crate) async fn wallet_url(app: &Service, order: &Order) -> String {
+    // While no terminal can be enrolled, the other ways to pay still work.
+    let code = payment_code(app, order)
+        .await
+        .inspect_err(|problem| tracing::debug!(?problem, "an order has no offline code"));
+    let code = code.ok().flatten().map(|it| format!("&{it}")).unwrap_or_default();
+    let origin = app.public_url.as_deref().unwrap_or_default().trim_end_matches('/');
+    format!("{origin}/#order={}{code}", PaymentId(order.state.id))
+}
+
+async fn payment_code(app: &Service, order: &Order) -> Result<Option<String>, Problem> {
+    let (state, account) = (&order.state, CustomerId(order.state.account));
+    if !state.accepts_offline() || state.status != OrderStatus::Open {
+        return Ok(None);
+    }
+    let Some(row) = find_open_account(app, account).await? else { return Ok(None) };
+    let name = shorten(row.name, NAME_BYTES_MAX);
+    let grant = match find(app, account, &name).await? {
+        None => enrol(app, (account, row.currency), &name).await?,
+        found => found,
+    };
+    let Some(grant) = grant else { return Ok(None) };
+    // Whole hours, so that the code does not change while it is being scanned.
+    let expires = state.expires_at.min((app.clock.now() / HOUR + CODE_HOURS_MAX) * HOUR);
+    let request = PaymentRequest {
+        version: REQUEST_VERSION,
+        network: app.network,
+        payee: grant.author,
+        payee_sealing: grant.author_sealing,
+        request: state.request_id(),
+        currency: grant.currency,
+        amount: Some(Amount::new(state.amount_minor)?),
+        expires: expires.try_into().unwrap_or(u32::MAX),
+        memo: Text::new(shorten(order.memo(), MEMO_BYTES_MAX)).unwrap_or_default(),
+        hints: List::default(),
+    };
+    Ok(request.to_named(&grant))
+}
+
+fn shorten(mut text: String, bytes_max: usize) -> String {
+    if text.len() > bytes_max {
+        while text.len() + '…'.len_utf8() > bytes_max {
+            text.pop();
+        }
+        text.push('…');
+    }
+    text
+}
+
+/// Finds the enrolment grant of the account's terminal for this name and the current bank key.
+async fn find(
+    app: &Service,
+    account: CustomerId,
+    name: &str,
+) -> Result<Option<Signed<Grant>>, Problem> {
+    let (keys, bank) =
+        (app.bank.ask(move |bank| terminal_key::of_account(bank, &account)).await?, app.number);
+    let records = app.with_journal(move |journal| {
+        let grant = |key| journal.record(&Key::Grant(AuthorId { bank, key }, Serial::ENROLMENT));
+        keys.into_iter().map(grant).collect::<Result<Vec<_>, _>>()
+    });
+    Ok(records.await?.into_iter().flatten().find_map(|bytes| {
+        let Ok(Item::Grant(grant)) = Item::decode(&app.network, &bytes) else { return None };
+        let is_current = grant.certificate == app.keys.issue_certificate
+            && grant.display_name.as_deref() == Some(name);
+        is_current.then_some(grant)
+    }))
+}
+
+async fn enrol(
+    app: &Service,
+    (customer, currency): (CustomerId, Currency),
+    name: &str,
+) -> Result<Option<Signed<Grant>>, Problem> {
+    // Concurrent requests derive the same key. A restore raises the epoch, so the bank never signs
+    // a second grant for a key whose enrolment it has lost.
+    let seed = codec::encode(&(
+        app.network,
+        customer,
+        name,
+        app.keys.issue_certificate,
+        signing::epoch(app).await?,
+    ));
+    let Some((key, sealing)) = terminal_key::derive(&seed) else { return Ok(None) };
+    durability::check_writable(app)?;
+    if !app.bank.ask(move |bank| bank.authors().contains_key(&key)).await? {
+        recovery_records::record(
+            app,
+            Fact::Terminal(Terminal { account: customer.0, sealing: sealing.0 }),
+        )
+        .await?;
+    }
+    let display_name = Text::new(name).ok();
+    ensure_enrolled(app, Input::Enrol { customer, key, sealing, currency, display_name }).await?;
+    durability::flush(app, app.bank.ask(|bank| bank.events()).await?).await?;
+    find(app, customer, name).await
+}
+
+/// Enrols those terminals again that a restore has lost, once a payment waits for them in suspense.
+/// Unlike a phone, a terminal cannot bring its grant back.
+pub(super) async fn recover(app: &Service, terminals: Vec<Terminal>) -> Result<(), Problem> {
+    let lost = app.bank.ask(move |bank| {
+        let enrolment = |it: Terminal| {
+            let (customer, sealing) = (CustomerId(it.account), SealingKey(it.sealing));
+            let key = terminal_key::signing_key(&sealing);
+            let suspense = Account::Suspense(AuthorId { bank: bank.number(), key });
+            let (currency, _) = bank.books().balances(suspense).next()?;
+            (!bank.authors().contains_key(&key)).then_some(Input::Enrol {
+                customer,
+                key,
+                sealing,
+                currency,
+                display_name: None,
+            })
+        };
+        terminals.into_iter().filter_map(enrolment).collect::<Vec<_>>()
+    });
+    for enrolment in lost.await? {
+        ensure_enrolled(app, enrolment).await?;
+    }
+    Ok(())
+}
+
+/// Ignores a refusal, because another request or gateway may have been first.
+async fn ensure_enrolled(app: &Service, enrolment: Input) -> Result<(), Problem> {
+    match app.bank.handle(vec![enrolment]).await {
+        Ok(_) | Err(AskBankError::Refused(_)) => Ok(()),
+        Err(error) => Err(error.into()),
+    }
+}

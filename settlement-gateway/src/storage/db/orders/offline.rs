@@ -1,0 +1,205 @@
+//! The offline payments and refunds of an order. A version of the order carries at most one
+//! [`Change`], and the projection collects them into its [`History`].
+
+use super::{ATTEMPTS, Attempt, Id, Order, Payment, State, derive_id};
+use crate::dto::offline_orders::OfflinePaymentStatus as Status;
+use crate::dto::orders::PaymentMethod;
+use crate::storage::db::Database;
+use crate::storage::db::collections::Collection;
+use crate::storage::db::rows::SqlStatement;
+use crate::storage::journal::StoreError;
+use borsh::{BorshDeserialize, BorshSerialize};
+use hundi_journal::input::part_of;
+use hundi_ledger::id::RequestId;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// Order IDs by account and request ID. Should two orders share its 40 bits, the newer one wins.
+const REQUESTS: Collection<Id> = Collection::of("order request");
+/// Terminals by sealing key.
+pub(crate) const TERMINALS: Collection<Terminal> = Collection::of("terminal");
+/// The entries that await a review.
+pub(crate) const PENDING: Collection<[u8; 32]> = Collection::of("order pending entry");
+/// Refunds by reference.
+pub(crate) const REFUNDS: Collection<Refund> = Collection::of("order offline refund");
+
+/// Stored in the journal, with the types in it: only append variants, and do not change fields.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
+)]
+pub(crate) enum Change {
+    Entry(Entry),
+    Refund(Refund),
+}
+
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
+)]
+pub(crate) struct Entry {
+    pub(crate) id: [u8; 32],
+    /// The payer's account.
+    pub(crate) payer: Id,
+    pub(crate) minor: u64,
+    pub(crate) status: Status,
+}
+
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
+)]
+pub(crate) struct Refund {
+    /// The idempotency reference of the request.
+    pub(crate) key: Id,
+    pub(crate) entry: [u8; 32],
+    pub(crate) payer: Id,
+    pub(crate) minor: u64,
+    pub(crate) kind: RefundKind,
+}
+
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
+)]
+pub(crate) enum RefundKind {
+    /// The request named an amount.
+    Amount,
+    /// The request asked for all that was left.
+    Remainder,
+    /// Returns money that did not pay the order.
+    Surplus,
+}
+
+/// Stored in the journal, so that a terminal can be enrolled again if its grant is lost.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, BorshSerialize, BorshDeserialize,
+)]
+pub(crate) struct Terminal {
+    pub(crate) account: Id,
+    pub(crate) sealing: [u8; 32],
+}
+
+/// Both lists are oldest first.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct History {
+    pub(crate) entries: Vec<Entry>,
+    pub(crate) refunds: Vec<Refund>,
+}
+
+impl Refund {
+    /// Returns the transfer's reference, which statements recognise as that of a refund.
+    pub(crate) fn reference(&self) -> Id {
+        part_of(&derive_id(&[b"offline refund", &self.key]), 0)
+    }
+}
+
+impl History {
+    #[must_use]
+    pub(crate) fn with(mut self, change: Option<Change>) -> Self {
+        match change {
+            Some(Change::Entry(entry)) => {
+                match self.entries.iter_mut().find(|it| it.id == entry.id) {
+                    Some(known) => *known = entry,
+                    None => self.entries.push(entry),
+                }
+            }
+            Some(Change::Refund(refund)) => self.refunds.push(refund),
+            None => {}
+        }
+        self
+    }
+
+    /// Sums a payer's entries that have one of `statuses`, less the surplus that was returned.
+    pub(crate) fn total(&self, payer: Id, statuses: &[Status]) -> u64 {
+        let paid =
+            self.entries.iter().filter(|it| it.payer == payer && statuses.contains(&it.status));
+        let paid = paid.map(|it| it.minor).fold(0, u64::saturating_add);
+        let returned =
+            self.refunds.iter().filter(|it| it.payer == payer && it.kind == RefundKind::Surplus);
+        returned.map(|it| it.minor).fold(paid, u64::saturating_sub)
+    }
+}
+
+impl State {
+    pub(crate) fn accepts_offline(&self) -> bool {
+        self.payment_methods.contains(&PaymentMethod::Offline)
+    }
+
+    /// Returns the ID by which entries name this order. It lets wallets pay in parts.
+    pub(crate) fn request_id(&self) -> RequestId {
+        let hash = derive_id(&[b"offline request", &self.id]);
+        RequestId(std::array::from_fn(|at| hash[at])).in_parts()
+    }
+
+    /// Returns the payer's account if the live payment is an offline one.
+    pub(crate) fn offline_payer(&self) -> Option<Id> {
+        self.live_payment().filter(|it| it.reference().is_none())?.payer
+    }
+}
+
+impl Order {
+    /// Lists the settled money that does not pay the order: each payer's last entry, with the amount.
+    pub(crate) fn surplus(&self) -> Vec<(Entry, u64)> {
+        let settled = self.offline.entries.iter().filter(|it| it.status == Status::Succeeded);
+        let last: BTreeMap<Id, Entry> = settled.map(|it| (it.payer, *it)).collect();
+        let surplus = |entry: Entry| {
+            let used = if self.state.offline_payer() == Some(entry.payer) {
+                self.state.amount_minor
+            } else {
+                0
+            };
+            let minor = self.offline.total(entry.payer, &[Status::Succeeded]).saturating_sub(used);
+            (minor > 0).then_some((entry, minor))
+        };
+        last.into_values().filter_map(surplus).collect()
+    }
+
+    pub(crate) fn surplus_minor(&self) -> u64 {
+        self.surplus().iter().map(|(_, minor)| *minor).fold(0, u64::saturating_add)
+    }
+}
+
+fn request_key(account: &Id, request: RequestId) -> Vec<u8> {
+    [&account[..], &request.0].concat()
+}
+
+/// Finds the order that an entry names.
+pub(crate) fn order_of(
+    db: &dyn Database,
+    account: &Id,
+    request: RequestId,
+    entry: &[u8; 32],
+) -> Result<Option<Id>, StoreError> {
+    match ATTEMPTS.get(db, entry)? {
+        Some(recorded) => Ok(Some(recorded.order)),
+        None => REQUESTS.get(db, &request_key(account, request)),
+    }
+}
+
+/// Lists the refunds of an entry, oldest first.
+pub(crate) fn refunds_of(db: &dyn Database, entry: &[u8; 32]) -> Result<Vec<Refund>, StoreError> {
+    let all = super::for_payment(db, entry)?.into_iter().flat_map(|it| it.offline.refunds);
+    Ok(all.filter(|it| it.entry == *entry).collect())
+}
+
+/// Builds the index statements for a new version of an order.
+pub(super) fn index_stmts(state: &State) -> Result<Vec<SqlStatement>, StoreError> {
+    let link = |key: &[u8], entry, payer| {
+        let payment = Payment::offline(entry, Some(payer));
+        ATTEMPTS.adding(key, None, &Attempt { order: state.id, payment, released_minor: 0 })
+    };
+    Ok(match state.offline {
+        Some(Change::Entry(Entry { id, payer, status: Status::Pending, .. })) => {
+            vec![link(&id, id, payer)?, PENDING.adding(&id, None, &id)?]
+        }
+        Some(Change::Entry(Entry { id, payer, .. })) => {
+            vec![link(&id, id, payer)?, PENDING.forgetting(&id)]
+        }
+        Some(Change::Refund(refund)) => {
+            let key = refund.reference();
+            vec![link(&key, refund.entry, refund.payer)?, REFUNDS.adding(&key, None, &refund)?]
+        }
+        None if state.version == 0 && state.accepts_offline() => {
+            let key = request_key(&state.account, state.request_id());
+            vec![REQUESTS.forgetting(&key), REQUESTS.adding(&key, None, &state.id)?]
+        }
+        None => Vec::new(),
+    })
+}
