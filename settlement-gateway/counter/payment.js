@@ -35,14 +35,14 @@ function Back({ payment, name, deed }) {
       <button type="button" class="quiet" disabled=${isBusy} onClick=${() => change({ sum: undefined })}>${say("keep")}</button></div></form>`;
 }
 
-/** One that the bank has held for a review, and has not paid. */
-function Held({ payment: { id, review, to_name: name, amount_minor: minor, currency, memo } }) {
+/** A payment that was held for review or for an order, and has not been paid. */
+function Held({ payment: { id, review, capture_before: isAuthorized, to_name: name, amount_minor: minor, currency, memo } }) {
   const [problem, setProblem] = useState();
   const waits = review.state === "held";
   const withdraw = () => ask(`/v1/holds/${id}/cancel`, {}).catch((refused) => setProblem(told(refused))).then(forget);
   return html`<${Screen} title=${say(waits ? "review-title" : "review-ended")} back="#/moved"><${Deal} how=${say("pay-done-to")} name=${name} minor=${minor} currency=${currency} memo=${memo} />
-    <p class="soft middle">${waits ? say("review-held", { day: day(review.until) }) : say("review-back")}</p><${Problem} text=${problem} />
-    ${waits && html`<div class="actions"><button onClick=${withdraw}>${say("review-withdraw")}</button></div>`}</${Screen}>`;
+    <p class="soft middle">${waits ? say(isAuthorized ? "authorized-held" : "review-held", { day: day(review.until) }) : say("review-back")}</p><${Problem} text=${problem} />
+    ${waits && !isAuthorized && html`<div class="actions"><button onClick=${withdraw}>${say("review-withdraw")}</button></div>`}</${Screen}>`;
 }
 
 function Known({ payment, accounts, deed }) {

@@ -47,7 +47,7 @@ export function Payments({ owner, place }) {
     { name: say("with-whom"), kind: "main", show: (it) => (hasReturned(it) ? say("returned-by-bank") : whom(it)) },
     { name: say("field-amount_minor"), kind: "sum", show: (it) => `${it.direction === "out" ? "− " : "+ "}${money(it.amount_minor, currency)}` },
     { name: say("note"), kind: "wide", show: (it) => it.memo },
-    { name: say("how-far"), kind: "wide", show: (it) => html`<${Standing} of=${it.direction === "out" ? reviewed(it.review) ?? it.standing : it.standing} />` },
+    { name: say("how-far"), kind: "wide", show: (it) => html`<${Standing} of=${it.direction === "out" ? reviewed(it.held_until ? "held" : it.review) ?? it.standing : it.standing} />` },
   ];
   const isFiltered = minor !== undefined || day;
   const isNone = isFiltered && asked.data?.payments.length === 0;

@@ -51,11 +51,11 @@ pub(super) fn show(client: &Client, id: &str) -> Result<Report, Failure> {
     Ok(Report::answered(shown, &entry))
 }
 
-/// Describes a payment held for review. Returns `None` if it was never held or has been released.
+/// Describes a held payment. Returns `None` if it was never held or has been released.
 fn hold_status(state: Option<PaymentReviewState>) -> Option<&'static str> {
     match state? {
         PaymentReviewState::Released => None,
-        PaymentReviewState::Held => Some("held for a review"),
+        PaymentReviewState::Held => Some("held"),
         PaymentReviewState::Declined
         | PaymentReviewState::Withdrawn
         | PaymentReviewState::Expired => Some("held and returned"),
@@ -94,7 +94,9 @@ pub(super) fn list(payments: &Payments, currency: Currency) -> Result<Report, Fa
         let other = payment.other_name.as_ref().or(payment.other.as_ref());
         let other = other.map_or(String::new(), |other| format!("  {direction} {other}"));
         let amount = show_money(payment.amount_minor, currency);
-        let (standing, kind, other) = match hold_status(payment.review) {
+        let (standing, kind, other) = match hold_status(
+            payment.review.or(payment.held_until.map(|_| PaymentReviewState::Held)),
+        ) {
             Some(_) if direction == "from" => {
                 ("settled".to_owned(), "returned by the bank", String::new())
             }

@@ -2,6 +2,7 @@
 
 mod aliases;
 mod offline_orders;
+mod orders;
 mod payment_links;
 mod settlements;
 

@@ -37,6 +37,7 @@ mod news;
 mod noted;
 mod offline_orders;
 mod offline_policy;
+mod orders;
 mod own;
 mod parts;
 mod passkeys;

@@ -152,7 +152,7 @@ async fn a_caller_hears_what_is_left_and_only_named_sites_read_answers() {
 }
 
 /// A receiver on loopback. It answers with a status that can be changed, and at `/silent` never.
-async fn receiver(status: Arc<AtomicU16>) -> (u16, mpsc::Receiver<(HeaderMap, Bytes)>) {
+pub async fn receiver(status: Arc<AtomicU16>) -> (u16, mpsc::Receiver<(HeaderMap, Bytes)>) {
     let (tell, told) = mpsc::sync_channel(100);
     let take = move |Path(name): Path<String>, headers, body| async move {
         if name == "silent" {

@@ -8,7 +8,7 @@ use crate::service::Service;
 use crate::service::error::Problem;
 use crate::service::posting::holds::find;
 use crate::service::posting::lookup;
-use crate::service::posting::review_holds::{reads_as_held, review_state};
+use crate::service::posting::review_holds::{is_authorization, reads_as_held, review_state};
 use crate::storage::db::orders::offline;
 use crate::storage::db::{Database, change_requests, holds, if_migrated, payments};
 use hundi_journal::account::CustomerId;
@@ -166,6 +166,8 @@ impl OnlinePayment {
             let terms = &found.terms;
             match terms.purpose {
                 Purpose::Shares { .. } => hold = Some(PaymentId(terms.reference).to_string()),
+                // An authorization has only `held_until`.
+                Purpose::Payment { .. } if is_authorization(app, &found).await? => {}
                 Purpose::Payment { .. } => {
                     review = reads_as_held(&found).then(|| review_state(&found))
                 }

@@ -59,7 +59,12 @@ pub(crate) async fn pay(
     for _ in 0..order_log::RETRIES_MAX {
         let order = order_log::load(app, to.order).await?.ok_or_else(order_log::missing)?;
         if let Some(paid) = find_original(app, key, to).await? {
-            return check_review_state(paid, body);
+            return match order.state.status {
+                status @ (OrderStatus::Cancelled | OrderStatus::Expired) => {
+                    Err(status_error(status, "your money was returned"))
+                }
+                _ => check_review_state(paid, body),
+            };
         }
         // A page that was closed and opened again pays with a new key.
         if let Some((reference, payer)) =

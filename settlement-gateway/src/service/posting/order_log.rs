@@ -71,22 +71,17 @@ pub(crate) fn is_order(hold: &Hold) -> bool {
 
 /// Reads an order, after recording any expiry that is due.
 pub(crate) async fn load(app: &Service, id: Id) -> Result<Option<Order>, Problem> {
-    let mut has_lost = false;
-    let mut version = None;
-    loop {
+    for _ in 0..RETRIES_MAX {
         projection::catch_up(app).await?;
         let stored = app.with_db(move |db| orders::find(db, &id)).await?;
         let Some(order) = retain_journalled(app, Vec::from_iter(stored)).await?.pop() else {
             return Ok(None);
         };
-        if version.replace(order.state.version) == Some(order.state.version) && has_lost {
-            return Err(contended());
-        }
-        match advance(app, &order.state).await? {
-            Some(has_won) => has_lost = !has_won,
-            None => return Ok(Some(order)),
+        if !advance(app, &order.state).await? {
+            return Ok(Some(order));
         }
     }
+    Err(contended())
 }
 
 /// Drops the orders that the journal lacks, because it was restored and the database was not.
@@ -103,10 +98,10 @@ pub(crate) async fn retain_journalled(
 }
 
 /// Makes the change that needs no request, if there is one: an expiry, or the rest of a commit that
-/// a rebuild recovered only in part.
-async fn advance(app: &Service, state: &State) -> Result<Option<bool>, Problem> {
-    let Some(due) = state.due_at() else { return Ok(None) };
-    let Some(now) = writable_time(app).await? else { return Ok(None) };
+/// a rebuild recovered only in part. Returns whether `state` is out of date.
+async fn advance(app: &Service, state: &State) -> Result<bool, Problem> {
+    let Some(due) = state.due_at() else { return Ok(false) };
+    let Some(now) = writable_time(app).await? else { return Ok(false) };
     let hold = match state.escrow() {
         Some(pot) => holds::find(app, pot).await?,
         None => None,
@@ -119,12 +114,14 @@ async fn advance(app: &Service, state: &State) -> Result<Option<bool>, Problem> 
         Some(Hold { end: Some((_, actor)), .. }) => returned(next, actor),
         Some(hold) if due == 0 => {
             let instruction = Instruction::automatic_capture(hold.terms.pot());
-            return commit(app, instruction, &captured(next, state.amount_minor)).await.map(Some);
+            return commit(app, instruction, &captured(next, state.amount_minor))
+                .await
+                .map(|_| true);
         }
         None if due <= now => State { status: OrderStatus::Expired, ..next },
-        _ => return Ok(None),
+        _ => return Ok(false),
     };
-    append(app, next).await.map(Some)
+    append(app, next).await.map(|_| true)
 }
 
 /// Returns bank time, unless the bank is stopped or its disk is full.

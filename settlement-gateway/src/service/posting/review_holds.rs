@@ -31,6 +31,14 @@ pub(crate) fn reads_as_held(hold: &Hold) -> bool {
     is_review(hold) || !hold.progress.is_captured
 }
 
+/// Whether a hold only awaits its merchant's capture.
+pub(crate) async fn is_authorization(app: &Service, hold: &Hold) -> Result<bool, Problem> {
+    let terms = hold.terms.clone();
+    Ok(hold.end.is_none()
+        && (terms.purpose == convert::ORDER
+            || app.with_db(move |db| is_cleared(db, &terms)).await?))
+}
+
 /// Whether a reviewer has cleared an order's payment. Its hold may stay open for a later capture.
 pub(crate) fn is_cleared(db: &dyn Database, terms: &HoldTerms) -> Result<bool, StoreError> {
     Ok(terms.purpose == convert::ORDER_REVIEW

@@ -28,6 +28,9 @@ enum Route {
     Online,
     Request,
     Share,
+    Order,
+    /// An order with manual capture.
+    Authorization,
     SecondAccount,
     ApiKey,
     Compat,
@@ -42,16 +45,18 @@ enum Route {
     MinorAsDelegate,
     Delegated,
     DelegatedApiKey,
+    DelegatedOrder,
     /// The delegate names the owner's account, or passes the delegation on.
     Redelegated,
 }
 
 #[rustfmt::skip]
-const ROUTES: [Route; 16] = {
+const ROUTES: [Route; 19] = {
     use Route::*;
     [
         Online, Request, Share, SecondAccount, ApiKey, Compat, CompatToken, CompatOffline, Voucher,
         Refund, Sweep, MinorAsOwner, MinorAsDelegate, Delegated, DelegatedApiKey, Redelegated,
+        Order, Authorization, DelegatedOrder,
     ]
 };
 
@@ -239,6 +244,22 @@ impl World {
                 let bill = json!({ "reference": new_key(), "to": to, "shares": [share], "expires_s": HOUR });
                 accept(&minor.api.ok("/v1/holds", &bill)["shares"][0]["request"])
             }
+            Route::Order | Route::Authorization | Route::DelegatedOrder => {
+                let method = if route == Route::Authorization { "manual" } else { "automatic" };
+                let order = payee
+                    .api
+                    .ok("/v1/orders", &json!({ "amount_minor": amount, "capture_method": method }));
+                let path = format!("/v1/orders/{}", text(&order["id"]));
+                let (payer, delegation) = if route == Route::DelegatedOrder {
+                    (helper, Some(&self.delegation))
+                } else {
+                    (minor, None)
+                };
+                let paid =
+                    post(&payer.api, &format!("{path}/pay"), json!({ "delegation": delegation }));
+                post(&payee.api, &format!("{path}/capture"), json!({}));
+                paid
+            }
             Route::SecondAccount => {
                 assert_eq!(pay(&minor.api, &order(None, &self.second_account, amount)).0, 200);
                 pay_from(&minor.api, &self.second_account)
@@ -317,7 +338,7 @@ async fn no_route_bypasses_a_policy() {
             });
             for route in ROUTES.into_iter().cycle().skip(random.below(ROUTES.len())).take(ROUTES.len()) {
                 let (payee, amount) = (random.below(4), [500, 600, 700, 701, 800][random.below(5)]);
-                let side = usize::from(matches!(route, Route::Delegated | Route::DelegatedApiKey));
+                let side = usize::from(matches!(route, Route::Delegated | Route::DelegatedApiKey | Route::DelegatedOrder));
                 let is_allowed = match route {
                     Route::Voucher | Route::Sweep | Route::Redelegated => false,
                     Route::CompatToken if world.tokens.is_empty() => false,
@@ -334,8 +355,8 @@ async fn no_route_bypasses_a_policy() {
                 seen.insert((route, moved > 0));
             }
         }
-        // With the default seed, every route is refused at times, and twelve also succeed.
-        assert!(seed.is_some() || seen.len() >= ROUTES.len() + 12, "{seen:?}");
+        // With the default seed, every route is refused at times, and fifteen also succeed.
+        assert!(seed.is_some() || seen.len() >= ROUTES.len() + 15, "{seen:?}");
     })
     .await;
 }
