@@ -25,6 +25,8 @@ export function OrderPaid(props) {
   const [payment, done] = [latest(list, row), () => leave(props)];
   useEffect(() => {
     settle(row);
+    // The checkout page says "You paid" only if it recognises the payment.
+    sessionStorage.setItem("checkout.payment", props.order.payment);
     const timer = setTimeout(() => target.isFromCheckout && done(), RETURN_MS);
     return () => clearTimeout(timer);
   }, []);
