@@ -25,14 +25,19 @@ VERSION = "1.0.0"
 NAMES = {
     "get_business": "get_business",
     "get_business_gstr1": "export_gstr1",
+    "get_family_digests_id": "get_family_digest_by_id",
     "get_me_details": "get_details",
+    "get_settlements_day_export": "export_settlement",
+    "get_statements_view_export": "export_statement",
     "post_business": "set_business",
+    "post_checkout_id_offline": "start_offline_checkout",
     "post_delegations_id_offline-key": "create_delegation_offline_key",
     "post_delegations_id_policy": "set_delegation_policy",
     "post_keys_id_end": "revoke_key",
     "post_logins_code": "create_login_code",
     "post_me_details": "update_details",
     "post_minors_id_policy": "set_minor_policy",
+    "post_orders_id_return-surplus": "return_order_surplus",
     "post_payees": "find_payee",
     "post_sandbox_key": "get_sandbox_key",
     "post_wards_id_allowance": "set_ward_allowance",
@@ -60,14 +65,14 @@ def load(source: str) -> Any:
             document = json.load(response)
     else:
         document = json.loads(Path(source).read_bytes())
-    paths: dict[str, str] = {}
+    taken: set[str] = set()
     for path, operations in document["paths"].items():
         for method, operation in operations.items():
             name = NAMES.get(operation["operationId"]) or method_name(method, path)
-            if name in paths:
-                sys.exit(f"{path} and {paths[name]} are both named {name}: add one of them to NAMES")
-            paths[name] = path
-            operation["operationId"] = name
+            # A newer gateway may have routes whose names collide. The later one keeps its operationId.
+            if name not in taken:
+                taken.add(name)
+                operation["operationId"] = name
     return document
 
 

@@ -10,7 +10,7 @@
  */
 /** @typedef {{ info: { title: string }, paths: Record<string, Record<string, Operation>>, components: { schemas: Record<string, Schema> } }} Spec */
 
-const FIRST_TAGS = ["Orders", "Sandbox", "Payment links", "Refunds", "Tills", "Settlements", "Events", "Payments"];
+const FIRST_TAGS = ["Orders", "Sandbox", "Payment links", "Events", "Payments", "Reports"];
 const IDEMPOTENCY_KEY = "Idempotency-Key";
 const explorer = /** @type {HTMLElement} */ (document.getElementById("explorer"));
 const mode = /** @type {HTMLElement} */ (document.getElementById("mode"));
@@ -60,10 +60,10 @@ function addIdempotencyKey(request) {
 const rank = (tag) => [...FIRST_TAGS, tag].indexOf(tag);
 
 /**
- * Sorts by path, and creation before listing.
+ * Sorts by path, with orders first and creation before listing.
  * @param {Map<string, string>} operation
  */
-const position = (operation) => `${operation.get("path")} ${operation.get("method") === "post" ? 0 : 1}`;
+const position = (operation) => `${operation.get("path")?.replace("/orders", "/0")} ${operation.get("method") === "post" ? 0 : 1}`;
 
 async function start() {
   const [spec, examples] = await Promise.all([fetchJson("/v1/openapi.json"), fetchJson("/docs/examples.json")]);
