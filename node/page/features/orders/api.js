@@ -10,7 +10,8 @@ import { has, say } from "/page/words.js";
  * @typedef {{ name: string, quantity: number, amount_minor: number }} Item
  * @typedef {{ id: string, status: string, merchant: { name: string, is_verified: boolean }, amount_minor: number, currency: string,
  *   description?: string, reference?: string, items?: Item[], capture_method: string, payment_methods?: string[], wallet_url?: string,
- *   amount_min_minor?: number, amount_max_minor?: number, paid_at?: number }} View The bank's view of an order or a payment link.
+ *   amount_min_minor?: number, amount_max_minor?: number, paid_at?: number, asks_place?: boolean }} View
+ *   The bank's view of an order or a payment link.
  * @typedef {{ id: string, isLink: boolean, isFromCheckout: boolean, code?: string }} Target `code` pays the order offline.
  * @typedef {{ status?: number, code?: string, message: string }} Failure
  * @typedef {{ target: Target, own: any, balance: any, account: any, list: any[], settle: (payment: any) => void,

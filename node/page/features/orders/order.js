@@ -93,7 +93,7 @@ function ConfirmOnline(props) {
         .catch((failure) => Promise.reject(new Error(explain(failure))));
     return {
       key, path: `/v1/orders/${order.id}/pay`, target: { ...target, id: order.id, isLink: false }, link: target.isLink && target.id,
-      order: { from: account?.account, payment_method: onlineMethod(order, target), place: account?.asks_place ? await where() : undefined },
+      order: { from: account?.account, payment_method: onlineMethod(order, target), place: order.asks_place ? await where() : undefined },
       name: merchant.name, memo: [reference, description].filter(Boolean).join(": "), currency, amount_minor: minor, returned_minor: 0,
       request: asked?.request, time: Math.floor(bankNow()), direction: "out", kind: "payment", state: "signed",
     };
@@ -111,7 +111,7 @@ function ConfirmOnline(props) {
           onInput=${(/** @type {any} */ it) => setTyped(it.target.value)} /></label>`}
       <${Problem} text=${obstacle || problem} />${isManual && !closed && html`<p class="small"><b>${say("order-authorize-why")}</b></p>`}
       ${description && html`<p>${description}</p>`}<${Items} view=${view} />
-      ${account?.asks_place && !closed && html`<p class="soft small">${say("place-why")}</p>`}
+      ${(view.asks_place ?? account?.asks_place) && !closed && html`<p class="soft small">${say("place-why")}</p>`}
       ${familyFeature && method && !closed && !wrong &&
         html`<${familyFeature.PayFrom} minor=${minor} currency=${currency} isOnly=${Boolean(obstacle)} draft=${draft} go=${go} />`}</${Slip}>
     <${Dock}><button class="or" onClick=${() => leave(props)}>${say(closed ? "back" : "not-now")}</button>
