@@ -14,6 +14,7 @@ use crate::service::period::DateRange;
 use crate::service::policy::offline_review;
 use crate::service::posting::lookup;
 use crate::service::{Service, blocking};
+use crate::storage::db::orders::offline;
 use crate::storage::db::{change_requests, holds, mandates, notes, payments, slips};
 use crate::storage::journal::AccountRow;
 use hundi_journal::account::{Account, CustomerId, Party};
@@ -161,7 +162,7 @@ fn render(
             || movement.entry.is_some_and(|(device, at)| {
                 recovered.is_resubmitted(movement.event, (&device, at))
             }),
-        refund_of: names.returned(movement).map(|id| PaymentId(id).to_string()).unwrap_or_default(),
+        refund_of: names.returned(movement).unwrap_or_default(),
         change_minor: saturating_i64(movement.change),
         balance_minor: saturating_i64(movement.balance),
         id: id(&movement.key),
@@ -252,7 +253,7 @@ struct StatementContext {
     /// References of transfers made by staff.
     by_bank: BTreeSet<[u8; 16]>,
     /// Maps each refund's reference to that of the original payment.
-    returned: BTreeMap<[u8; 16], [u8; 16]>,
+    returned: BTreeMap<[u8; 16], String>,
 }
 
 impl StatementContext {
@@ -286,7 +287,12 @@ impl StatementContext {
             }
             for (reference, payer) in operations {
                 if is_part(&reference) {
-                    let returned = payments::refunded_transfer(db, &reference)?;
+                    let returned = match payments::refunded_transfer(db, &reference)? {
+                        Some(transfer) => Some(PaymentId(transfer).to_string()),
+                        None => offline::REFUNDS
+                            .get(db, &reference)?
+                            .map(|it| hundi_ledger::id::Hash(it.entry).to_string()),
+                    };
                     context.returned.extend(returned.map(|returned| (reference, returned)));
                 }
                 let memo = match &payer {
@@ -311,10 +317,13 @@ impl StatementContext {
     }
 
     /// Returns the original payment's reference if the movement is a refund.
-    fn returned(&self, movement: &Movement) -> Option<[u8; 16]> {
+    fn returned(&self, movement: &Movement) -> Option<String> {
         let Key::Operation(reference) = movement.key else { return None };
         let from_escrow = || holds::refunded_share(&customer(&movement.other?)?, &reference);
-        self.returned.get(&reference).copied().or_else(from_escrow)
+        self.returned
+            .get(&reference)
+            .cloned()
+            .or_else(|| Some(PaymentId(from_escrow()?).to_string()))
     }
 
     /// Returns a cash movement's paper slip number, or an empty string.

@@ -1,12 +1,23 @@
 //! A restore keeps offline orders paid, their refunds made, and their codes payable.
 
 use super::{Site, text};
+use crate::command_line::command;
 use crate::gateway::{audited, balance, open};
 use crate::offline_orders::Sale;
 use serde_json::json;
 
 #[test]
 fn offline_orders_survive_a_restore() {
+    pay_across_a_restore(true);
+}
+
+/// The copy of the bank's signed records lags behind the operations file.
+#[test]
+fn a_terminal_whose_grant_was_lost_is_still_paid() {
+    pay_across_a_restore(false);
+}
+
+fn pay_across_a_restore(has_records: bool) {
     let mut site = Site::new();
     let [(shop, account)] = site.customers(300);
     let (mut asha, _) = open(&site.bank(), "Asha", 11, 2_000, 2_000);
@@ -18,9 +29,15 @@ fn offline_orders_survive_a_restore() {
     let body = json!({ "amount_minor": 300 });
     let refund = paid.refund("r", &body);
     site.stop();
-    // This loses the terminal's grant and the settled entry too.
+    if !has_records {
+        std::fs::remove_file(site.path("operations.records")).unwrap();
+    }
     site.restore_backup();
-    site.rebuild("--operations", "operations");
+    let rebuilt = command(&site.dir(), &["rebuild", "--operations", &site.path("operations")])
+        .output()
+        .unwrap();
+    // Status 1 reports the settled entry as missing. Its payer submits it again.
+    assert!(matches!(rebuilt.status.code(), Some(0 | 1)), "{rebuilt:?}");
     site.start();
 
     assert_eq!(text(&paid.refund("r", &body)["id"]), text(&refund["id"]));
