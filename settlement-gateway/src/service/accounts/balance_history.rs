@@ -97,7 +97,7 @@ pub(crate) async fn balance_at(
     let read = move |statement: Statement, _| statement.balance_at(currency, at);
     let balance = with_statement(app, customer, read).await?;
     Ok(PastBalance {
-        account: account.to_owned(),
+        account: customer.to_string(),
         name: row.name,
         currency: currency.code(),
         balance_minor: saturating_i64(balance),
@@ -164,7 +164,7 @@ async fn statement(
     };
     let (lines, more) = with_statement(&app, customer, read).await?;
     Ok(StatementResponse {
-        account,
+        account: customer.to_string(),
         currency: currency.code(),
         more,
         next: lines.last().filter(|_| more).map(|line| line.event),

@@ -8,7 +8,7 @@ use crate::service::current_customer::{Call, Command};
 use crate::service::error::Problem;
 use crate::service::posting::order_log;
 use crate::service::safety::projection;
-use crate::service::{Service, parse};
+use crate::service::{Service, account_ref, parse};
 use crate::storage::db::orders::{self, Id, Order, index};
 use hundi_journal::account::CustomerId;
 
@@ -40,7 +40,7 @@ pub(crate) async fn page(
         return Err(Problem::input(detail).with_code("limit"));
     }
     if let Some(account) = &filter.account {
-        let account = parse(account, "account")?;
+        let account = account_ref::resolve_among(accounts.clone(), account)?;
         accounts.retain(|it| *it == account);
         if accounts.is_empty() {
             return Err(Problem::not_found("you have no such account").with_code("no-account"));

@@ -219,7 +219,7 @@ async fn post(
     app: &Service,
     me: &Customer,
     paid: &Payment,
-    refund: Refund,
+    mut refund: Refund,
     recalled: Vec<Vec<u8>>,
 ) -> Result<(), Problem> {
     let ends =
@@ -230,8 +230,20 @@ async fn post(
         );
     }
     enforce::check_refund(app, me, refund.key, (ends[1], refund.amount.minor())).await?;
-    let instruction = Instruction { recalled, ..Instruction::refund(me, refund, ends) };
-    let Err(error) = instruction.post(app).await? else { return Ok(()) };
+    let error = loop {
+        let recalled = recalled.clone();
+        let instruction = Instruction { recalled, ..Instruction::refund(me, refund, ends) };
+        match instruction.post(app).await? {
+            Ok(_) => return Ok(()),
+            // A concurrent refund has made the remainder smaller.
+            Err(AskBankError::Refused(HandleError::Operate(OperateError::Returned(left))))
+                if refund.is_remainder && !left.is_zero() && left < refund.amount =>
+            {
+                refund.amount = left;
+            }
+            Err(error) => break error,
+        }
+    };
     Err(match error {
         AskBankError::Refused(HandleError::Operate(OperateError::Funds(_))) => {
             let detail =

@@ -32,6 +32,7 @@ async fn routes_accept_a_number_and_approval_totals_include_it() {
             (bank, "/v1/holders?account=@"),
             (bank, "/v1/vouchers?account=@"),
             (bank, "/v1/change-requests?about=@"),
+            (&asha, "/v1/orders?account=@"),
             (&asha, "/v1/accounts/@/payments"),
             (&asha, "/v1/statements/@/lines?account=@"),
         ] {

@@ -204,10 +204,6 @@ fn refund(model: &Model, draw: &mut Draw, state: State) -> Option<Action> {
         if !model.has_answered(&key) && !(1..=left).contains(&amount) {
             return response.refused(&[model.obstacles(to, amount), vec!["returned"]].concat());
         }
-        // The rest is read before it is refunded, so a concurrent refund can get it refused.
-        if model.is_racing && part.is_none() && left < paid && response.body["code"] == "returned" {
-            return Ok("returned");
-        }
         Ok(model.debit_once(&key, (to, amount), response)?.unwrap_or_else(|| {
             model.transfer(to, from, amount);
             model.payments[at].refunded += amount;
