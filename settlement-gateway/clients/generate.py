@@ -13,7 +13,6 @@ import sys
 import tempfile
 import urllib.request
 from pathlib import Path
-from typing import Any
 
 ROOT = Path(__file__).resolve().parents[2]
 TARGET = Path(os.environ.get("CARGO_TARGET_DIR", ROOT / "target")).resolve()
@@ -30,7 +29,7 @@ NAMES = {
     "get_settlements_day_export": "export_settlement",
     "get_statements_view_export": "export_statement",
     "post_business": "set_business",
-    "post_checkout_id_offline": "start_offline_checkout",
+    "post_checkout_id_offline": "pay_checkout_offline",
     "post_delegations_id_offline-key": "create_delegation_offline_key",
     "post_delegations_id_policy": "set_delegation_policy",
     "post_keys_id_end": "revoke_key",
@@ -42,6 +41,8 @@ NAMES = {
     "post_sandbox_key": "get_sandbox_key",
     "post_wards_id_allowance": "set_ward_allowance",
 }
+# Type names for schemas whose published names are unclear.
+TYPES = {"AddWebhook": "NewWebhook", "AskFor": "NewPaymentRequest", "GiveBack": "NewRefund", "ProgramKey": "ApiKey", "ProgramKeys": "ApiKeys"}
 
 
 def method_name(method: str, path: str) -> str:
@@ -58,8 +59,8 @@ def method_name(method: str, path: str) -> str:
     return "_".join(words)
 
 
-def load(source: str) -> Any:
-    """Reads the document from a gateway or a file, and replaces its operationIds with method names."""
+def load(source: str) -> str:
+    """Reads the document from a gateway or a file, and returns it with readable method and type names."""
     if source.startswith(("http://", "https://")):
         with urllib.request.urlopen(f"{source.rstrip('/')}/v1/openapi.json", timeout=30) as response:
             document = json.load(response)
@@ -73,7 +74,9 @@ def load(source: str) -> Any:
             if name not in taken:
                 taken.add(name)
                 operation["operationId"] = name
-    return document
+    components = document["components"]
+    components["schemas"] = {TYPES.get(name, name): schema for name, schema in components["schemas"].items()}
+    return re.sub(r"(?<=#/components/schemas/)\w+", lambda name: TYPES.get(name[0], name[0]), json.dumps(document))
 
 
 def generate_python(document: Path, out: Path) -> None:
@@ -107,7 +110,7 @@ def main() -> None:
     parser.add_argument("--out", type=Path, default=ROOT / "target/clients", help="parent of the packages (default: target/clients)")
     args = parser.parse_args()
     try:
-        text = json.dumps(load(args.source))
+        text = load(args.source)
     except (OSError, ValueError, KeyError) as error:
         sys.exit(f"no OpenAPI document at {args.source} ({error}): start `hundi-gateway sandbox`, or give a gateway's public URL")
     with tempfile.TemporaryDirectory() as work:

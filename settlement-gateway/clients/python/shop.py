@@ -137,7 +137,7 @@ def register_webhook(url: str) -> Webhook:
     for old in checked(list_webhooks.sync(client=client)).webhooks:
         if old.url == url:
             checked(remove_webhook.sync(old.id, client=client))
-    created = checked(create_webhook.sync(client=client, body=models.AddWebhook(url=url, types=["order"])))
+    created = checked(create_webhook.sync(client=client, body=models.NewWebhook(url=url, types=["order"])))
     return Webhook(str(created.secret))
 
 
