@@ -44,7 +44,6 @@ function Methods({ order, steps }) {
   const { data: apps } = useResource(hasWallet && /Android/.test(navigator.userAgent) && "/v1/app");
   const [app, url] = [apps?.android?.package, encodeURIComponent(wallet)];
   return html`<${Title} text=${say("choose")} />
-    ${order.payment_returned && html`<p class="note" role="status">${say("returned")}</p>`}
     ${order.capture_method === "manual" && html`<p class="soft">${say("manual")}</p>`}
     ${hasQr && html`<${QrCode} text=${order.wallet_url} /><p class="soft centred">${say("qr-text")}</p>`}
     <div class="methods">${steps.includes("test") && html`<${Method} name="test" />`}
@@ -73,6 +72,7 @@ export function OrderPage({ id, step }) {
   const Screen = isStep ? STEPS[step] : isOpen ? Methods : Result;
   const kind = isStep ? "step" : payer === "self" && order.status === "paid" ? "result paid" : isOpen ? "" : "result";
   return html`<${Page} purchase=${order} error=${error} kind=${kind} timer=${isOpen && html`<${TimeLeft} order=${order} />`}>
+    ${isOpen && !notice && order.payment_returned && html`<p class="note" role="status">${say("returned")}</p>`}
     ${notice && html`<p class="note" role="alert">${say(notice)}</p>`}
     <${Screen} order=${order} refresh=${refresh} steps=${steps} payer=${payer} notify=${setNotice} />
     ${isStep && html`<button class="text" onClick=${() => location.assign("#")}>${say("back")}</button>`}</${Page}>`;

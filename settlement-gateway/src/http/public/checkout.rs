@@ -37,7 +37,7 @@ pub(super) fn api() -> Routes<Arc<PublicListener>> {
             |it, schemas| {
                 idempotency::describe(
                     describe_operation::<Body<NewLinkOrder>, Json<Checkout>>(it, schemas),
-                    true,
+                    false,
                 )
             },
             |request, state| Handler::call(start_order, request, state),
