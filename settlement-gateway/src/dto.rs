@@ -75,3 +75,18 @@ pub struct Problem {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request_id: Option<String>,
 }
+
+/// A problem as it is sent.
+pub(crate) type ProblemBody = extended::Extended<Problem, ProblemExtensions>;
+
+#[derive(Serialize, ToSchema)]
+pub(crate) struct ProblemExtensions {
+    /// Whether to send the same request again, with the same `Idempotency-Key`, after any `Retry-After`.
+    /// Absent only in the audit log.
+    #[schema(required = false)]
+    pub(crate) retryable: bool,
+    /// Values from which a client can build its own message for `code`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Object, required = false)]
+    pub(crate) params: Option<Box<serde_json::Value>>,
+}

@@ -1,7 +1,7 @@
 //! Change requests: staff actions with a reason, for maker-checker approval and the audit log.
 
-use super::Problem;
 use super::staff::UnknownVariant;
+use super::{Problem, ProblemBody};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::str::FromStr;
@@ -169,6 +169,7 @@ pub struct ChangeRequest {
     pub answer: Option<Value>,
     /// The error, if the gateway rejected the change.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<ProblemBody>)]
     pub problem: Option<Problem>,
 }
 

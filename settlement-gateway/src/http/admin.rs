@@ -103,7 +103,7 @@ pub(crate) fn router(shared: Arc<Service>) -> Router {
     all.merge(monitored)
         .merge(health)
         .amend_schemas(super::statuses::describe)
-        .finish::<crate::dto::Problem>("hundi admin API", API_DESCRIPTION)
+        .finish::<crate::dto::ProblemBody>("hundi admin API", API_DESCRIPTION)
         .merge(backoffice::routes())
         .merge(super::explorer::routes())
         .merge(event_stream::routes(&shared, event_stream::ListenerKind::Admin))

@@ -1,6 +1,6 @@
 //! Connects the service to axum: extracts JSON bodies, and renders errors as problem+json.
 
-use crate::dto::extended::Extended;
+use crate::dto::{ProblemBody, ProblemExtensions};
 use crate::service::error::Problem;
 use crate::service::input::{Body, RawBody};
 use axum::Json;
@@ -13,19 +13,6 @@ use hundi_node::api::guard;
 use hundi_node::api::object::Object;
 use serde::de::DeserializeOwned;
 use std::time::Duration;
-use utoipa::ToSchema;
-
-pub(super) type ProblemBody = Extended<crate::dto::Problem, ProblemExtensions>;
-
-#[derive(serde::Serialize, ToSchema)]
-pub(super) struct ProblemExtensions {
-    /// Whether to send the same request again, with the same `Idempotency-Key`, after any `Retry-After`.
-    retryable: bool,
-    /// Values from which a client can build its own message for `code`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Object, required = false)]
-    params: Option<Box<serde_json::Value>>,
-}
 
 const REJECTION_BYTES_MAX: usize = 4_096;
 

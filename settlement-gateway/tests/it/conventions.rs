@@ -90,9 +90,18 @@ async fn a_retried_creation_gets_the_first_response() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_schema_with_an_id_has_a_status() {
-    // These are lines of reports or parts of other objects, and have no life cycle.
-    let parts =
-        ["Event", "FaultRecord", "ItemVerdict", "JournalLine", "Passkey", "ReviewedPayment"];
+    // These are requests, lines of reports or parts of other objects, and have no life cycle.
+    let parts = [
+        "Event",
+        "FaultRecord",
+        "ItemVerdict",
+        "JournalLine",
+        "LabelRequest",
+        "Passkey",
+        "Purchase",
+        "ReviewedPayment",
+        "SettlementLine",
+    ];
     at_a_bank(move |bank, public| {
         let mut missing = Vec::new();
         for api in [bank, &public] {

@@ -6,8 +6,8 @@ pub(crate) mod logins;
 mod sandbox;
 
 use super::{PublicListener, PublicState};
+use crate::dto::ProblemBody;
 use crate::dto::settlements::AccountQuery;
-use crate::http::extract::ProblemBody;
 use crate::http::passkeys::{self, ListenerState};
 use crate::http::{dispatch, pages};
 use crate::service::auth::passkeys::Passkeys;
