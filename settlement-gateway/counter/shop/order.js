@@ -23,7 +23,8 @@ function Operations({ order }) {
   const { id, currency, status } = order;
   const action = useAction(`shop/orders/${id}`);
   const { operation, sum = "", reason, wrong, sent } = action.form;
-  const allowed = OPERATIONS[status] ?? [];
+  const isInReview = status === "processing" && order.payment_method !== "offline";
+  const allowed = isInReview ? ["cancel"] : OPERATIONS[status] ?? [];
   const most = (order.captured_minor || order.amount_minor) - order.refunded_minor;
   if (!sent && !action.problem && !allowed.includes(operation)) {
     const digits = Number(decimals(currency));
@@ -33,7 +34,7 @@ function Operations({ order }) {
   }
   if (operation === "cancel") {
     return html`<${ActionForm} action=${action} label=${say("shop-cancel-do")} submit=${() => action.send(`/v1/orders/${id}/cancel`)}>
-      <p class="note">${say(status === "authorized" ? "shop-cancel-held" : "shop-cancel-open")}</p><//>`;
+      <p class="note">${say(status === "open" ? "shop-cancel-open" : "shop-cancel-held")}</p><//>`;
   }
   const { minor = 0, wrong: unreadable } = sumOf(sum, currency);
   const submit = () => {
@@ -83,8 +84,9 @@ export function Order({ shop, id }) {
         ${order.surplus_minor > 0 && html`<${Surplus} order=${order} />`}
         ${status === "open" && html`<${Share} url=${order.checkout_url} title=${shop.name} />`}<${Operations} order=${order} /></div>
       <div>${order.refunded_minor > 0 && html`<${Refunds} order=${order} />`}
-        ${items.length > 0 && html`<ul class="list">${items.map((it) => html`<${Row} title=${it.name}
-          notes=${[`${it.quantity} × ${money(it.amount_minor, currency)}`]} sum=${money(it.quantity * it.amount_minor, currency)} />`)}</ul>`}
+        ${items.length > 0 && html`<section><h2>${say("shop-items")}</h2><ul class="list">${items.map((it) => html`<${Row} title=${it.name}
+          notes=${[`${it.quantity} × ${money(it.amount_minor, currency)}`]} sum=${money(it.quantity * it.amount_minor, currency)} />`)}</ul>
+          </section>`}
         <${Facts} facts=${facts} />
         <dl class="facts">${Object.entries(metadata).map(([key, value]) => html`<div><dt>${key}</dt><dd>${value}</dd></div>`)}</dl></div></div>`;
   });

@@ -15,7 +15,7 @@ import { useSending } from "/login/drafts.js";
  */
 
 /** @param {number} seconds */
-export const moment = (seconds) => `${date(seconds)}, ${clock(seconds)}`;
+export const moment = (seconds) => [date(seconds), clock(seconds)].map((it) => it.replaceAll(" ", "\u00a0")).join(", ");
 
 /** @type {(shop: Shop, id?: string | null) => string} */
 export function tillName({ tills }, id) {

@@ -200,7 +200,8 @@ async fn tills_are_named_once_archived_and_private() {
         let id = text(&create("a", "Web")["id"]).to_owned();
         let path = format!("/v1/tills/{id}");
         shop.ok(&path, &json!({ "name": " वेबसाइट A " }));
-        assert_eq!(create("a", "Web"), shop.read(&path));
+        assert_eq!(create("a", "Web")["id"], id);
+        assert_eq!(shop.read(&path)["name"], "वेबसाइट A");
         assert_eq!(create("a", "Kiosk")["code"], "key-used");
         assert_eq!(create("b", "वेबसाइट a")["code"], "till-name-taken");
         for name in ["", "a\nb", &"x".repeat(181)] {
