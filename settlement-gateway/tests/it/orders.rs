@@ -126,7 +126,7 @@ async fn an_order_is_paid_once_and_refunded_in_parts() {
             let view = own.api.read("/v1/statements/combined");
             let sums = &view["currencies"][0]["accounts"][0]["totals"];
             assert_eq!([&sums["income_minor"], &sums["spending_minor"]], totals, "{view}");
-            let statement = own.api.read(&format!("/v1/accounts/all/statements/{}.json", &text(&view["from"])[..4]));
+            let statement = own.api.read(&format!("/v1/accounts/all/statements/{}_{}.json", text(&view["from"]), text(&view["to"])));
             let lines = statement["accounts"][0]["lines"].as_array().unwrap().iter();
             assert_eq!(lines.filter(|it| it["memo"] == "INV-7" && it.to_string().contains(other)).count(), 2, "{statement}");
         }

@@ -89,10 +89,13 @@ fn a_partly_recovered_payment_completes_or_stays_in_escrow() {
     site.stop();
     let file = fs::read_to_string(site.path("operations")).unwrap();
     let lines: Vec<&str> = file.split_inclusive('\n').collect();
+    let records: Vec<usize> =
+        (0..lines.len()).filter(|it| lines[*it].contains("\"record\"")).collect();
     for (lost, status, received) in
         [(2, "paid", 1_000), (3, "paid", 1_000), (4, "open", 0), (6, "open", 0)]
     {
-        fs::write(site.path("operations"), lines[..lines.len() - lost].concat()).unwrap();
+        fs::write(site.path("operations"), lines[..records[records.len() - lost]].concat())
+            .unwrap();
         site.restore_backup();
         site.rebuild("--operations", "operations");
         site.start();
@@ -100,7 +103,7 @@ fn a_partly_recovered_payment_completes_or_stays_in_escrow() {
         assert_eq!(
             (&*order.status(), balance(&site.bank(), &account)),
             (status, 1_000 + received),
-            "{lost} of {file}"
+            "{lost} records lost"
         );
         audited(&site.bank());
         site.stop();

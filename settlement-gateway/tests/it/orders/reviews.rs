@@ -45,7 +45,7 @@ async fn a_failed_attempt_leaves_the_order_payable() {
             let payment = cancelled.payment(&asha.api);
             assert_eq!([cancelled.cancel(), forgotten.pay(&asha.api)], ["cancelled", "processing"]);
             assert_ne!(decide(&payment, "clear"), "cleared");
-            advance(&bank.staff, 8 * DAY);
+            advance(&bank.staff, 7 * DAY + 1);
             let forgotten = bank.staff.read(&format!("/v1/orders/{}", forgotten.id));
             assert_eq!(
                 [&forgotten["status"], &forgotten["last_payment_error"]["code"]],

@@ -339,6 +339,9 @@ async fn no_route_bypasses_a_policy() {
             for route in ROUTES.into_iter().cycle().skip(random.below(ROUTES.len())).take(ROUTES.len()) {
                 let (payee, amount) = (random.below(4), [500, 600, 700, 701, 800][random.below(5)]);
                 let side = usize::from(matches!(route, Route::Delegated | Route::DelegatedApiKey | Route::DelegatedOrder));
+                // Until a route has succeeded once, prefer a payee that the policy allows.
+                let allowed = (0..BAR).find(|it| models[side].allows(*it, amount, spent[side], hour));
+                let payee = allowed.filter(|_| !seen.contains(&(route, true))).unwrap_or(payee);
                 let is_allowed = match route {
                     Route::Voucher | Route::Sweep | Route::Redelegated => false,
                     Route::CompatToken if world.tokens.is_empty() => false,
