@@ -93,20 +93,14 @@ fn create(model: &Model, draw: &mut Draw) -> Option<Action> {
     Some(Action::new(
         Request::by(merchant, "/v1/orders", body).with_key(&key),
         move |model, response| {
-            let outcome = model.succeed_once(&key, response)?.unwrap_or_else(|| {
-                let (id, expires_at) = (text(&response.body["id"]), model.now + life);
-                model.orders.push(Order {
-                    id,
-                    merchant,
-                    amount,
-                    is_manual,
-                    expires_at,
-                    ..Order::default()
-                });
-                "open"
-            });
-            let at = model.orders.iter().position(|it| response.body["id"] == it.id).unwrap();
-            shows(model, at, response, outcome)
+            // A retry may get the first response, whatever the order's status is by now.
+            if let Some(outcome) = model.succeed_once(&key, response)? {
+                return Ok(outcome);
+            }
+            let (id, expires_at) = (text(&response.body["id"]), model.now + life);
+            let order = Order { id, merchant, amount, is_manual, expires_at, ..Order::default() };
+            model.orders.push(order);
+            shows(model, model.orders.len() - 1, response, "open")
         },
     ))
 }
