@@ -128,6 +128,10 @@ fn judge_payment(
     let is_gone = |it: &&Payment| it.payer == payer && live.is_none_or(|live| live.id != it.id);
     for returned in order.payments.iter().filter(is_gone) {
         let code = if returned.stage == Stage::Declined { "declined" } else { "not-released" };
+        // The request found the payer's earlier payment, which returned before the response.
+        if model.is_racing && response.refused(&[code, Open.code()]).is_ok() {
+            return Ok("overtaken");
+        }
         if returned.key == key || returned.key.is_empty() && response.body["code"] == code {
             return response.refused(&[code]);
         }
