@@ -2,7 +2,8 @@
 
 use crate::client::Api;
 use crate::counter::customer;
-use crate::gateway::{Running, advance, audited, balance, init, place};
+use crate::gateway::{DAY, Running, advance, audited, balance, init, place};
+use crate::policy::{act, at_bank};
 use hundi_gateway::storage::journal::JournalLocation;
 use hundi_node::home::Home;
 use serde_json::{Value, json};
@@ -155,6 +156,34 @@ async fn only_a_captured_payment_uses_up_a_single_use_link() {
         }
         assert_eq!(pay(payer, &abandoned)["code"], "order-expired");
         assert_eq!(pay(payer, &replaced)["code"], "order-cancelled");
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_declined_review_does_not_reopen_a_deactivated_link() {
+    with_shop(|bank, public, shop, payer| {
+        bank.ok("/v1/risk/rule", &json!({ "rule": "new_payee", "action": "hold", "above": 0 }));
+        let link = shop.ok(LINKS, &json!({}));
+        let order = start(public, &link, "k", 1_000);
+        let held = pay(payer, &order);
+        deactivate(shop, &link);
+        let decline = format!("/v1/reviews/{}/confirm", held["payment"].as_str().unwrap());
+        assert_eq!(act(bank, &decline), "confirmed");
+        assert_eq!(pay(payer, &order)["code"], "order-cancelled");
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_single_use_link_replaces_an_overdue_order_while_bank_time_lags() {
+    at_bank(|bank| {
+        let [shop] = bank.wallets(["Shop"]);
+        let link = shop.api.ok(LINKS, &json!({ "single_use": true }));
+        let overdue = start(&bank.public, &link, "k", 100);
+        bank.clock.offset().unwrap().set_skew(20 * DAY.cast_signed());
+        assert_ne!(id(&start(&bank.public, &link, "k", 100)), id(&overdue));
+        bank.clock.offset().unwrap().set_skew(0);
     })
     .await;
 }

@@ -14,6 +14,7 @@ use crate::service::posting::{holds, lookup};
 use crate::service::risk::held_payments::HOLD_SECONDS_MAX;
 use crate::service::safety::projection;
 use crate::storage::db::holds::convert;
+use crate::storage::db::mandates;
 use crate::storage::db::orders::{self, Id, Order, State};
 use axum::http::StatusCode;
 use hundi_api::counter::{Pay, Payment};
@@ -69,8 +70,7 @@ pub(crate) async fn pay(
         // A page that was closed and opened again pays with a new key.
         if let Some((reference, payer)) =
             order.state.live_payment().and_then(|it| it.reference().zip(it.payer))
-            && me.restrictions.delegate.is_none()
-            && owns_account(me, &CustomerId(payer).to_string())
+            && is_own_payment(app, me, reference, payer).await?
         {
             return lookup::read(app, PaymentId(reference)).await;
         }
@@ -88,6 +88,20 @@ pub(crate) async fn pay(
         }
     }
     Err(order_log::contended())
+}
+
+/// A delegate's own payments are only those made under the same delegation.
+async fn is_own_payment(
+    app: &Service,
+    me: &Customer,
+    reference: Id,
+    payer: Id,
+) -> Result<bool, Problem> {
+    let Some((delegation, _)) = &me.restrictions.delegate else {
+        return Ok(owns_account(me, &CustomerId(payer).to_string()));
+    };
+    let used = app.with_db(move |db| mandates::delegation_of(db, &reference)).await?;
+    Ok(used.is_some_and(|it| it.id == *delegation))
 }
 
 /// Finds the payment that an earlier request with this key made.
@@ -123,7 +137,10 @@ async fn draft(
         status => status,
     };
     if status != OrderStatus::Open {
-        return Err(status_error(status, "nothing was taken from your account. Ask the shop"));
+        return Err(status_error(
+            status,
+            "this attempt took nothing from your account. Ask the shop",
+        ));
     }
     if method == PaymentMethod::Offline || !state.payment_methods.contains(&method) {
         let detail = format!(

@@ -15,6 +15,7 @@ use crate::service::safety::projection;
 use crate::service::safety::recovery_records::Fact;
 use crate::storage::db::holds::convert;
 use crate::storage::db::orders::{self, Id, Order, Payment, Source, State};
+use crate::storage::db::payment_links::DEACTIVATED;
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::HandleError;
 use hundi_journal::hold::{Actor, Ending, Hold, HoldError, HoldInput, HoldTerms};
@@ -97,8 +98,8 @@ pub(crate) async fn retain_journalled(
     .await
 }
 
-/// Makes the change that needs no request, if there is one: an expiry, or the rest of a commit that
-/// a rebuild recovered only in part. Returns whether `state` is out of date.
+/// Makes the change that needs no request, if there is one: an expiry, the end of the order's link,
+/// or the rest of a partly recovered commit. Returns whether `state` is out of date.
 async fn advance(app: &Service, state: &State) -> Result<bool, Problem> {
     let Some(due) = state.due_at() else { return Ok(false) };
     let Some(now) = writable_time(app).await? else { return Ok(false) };
@@ -119,9 +120,20 @@ async fn advance(app: &Service, state: &State) -> Result<bool, Problem> {
                 .map(|_| true);
         }
         None if due <= now => State { status: OrderStatus::Expired, ..next },
+        None if is_link_deactivated(app, state).await? => {
+            State { status: OrderStatus::Cancelled, ..next }
+        }
         _ => return Ok(false),
     };
     append(app, next).await.map(|_| true)
+}
+
+/// A failed payment can reopen an order after its link was deactivated.
+async fn is_link_deactivated(app: &Service, state: &State) -> Result<bool, Problem> {
+    let (Some(link), OrderStatus::Open) = (state.payment_link, state.status) else {
+        return Ok(false);
+    };
+    Ok(app.with_db(move |db| DEACTIVATED.get(db, &link)).await?.is_some())
 }
 
 /// Returns bank time, unless the bank is stopped or its disk is full.

@@ -26,8 +26,9 @@ fn pay_across_a_restore(has_records: bool) {
     let [paid, unsent] = ["paid", "unsent"].map(|it| Sale::new(&site.bank(), &shop, it));
     let entries = [&paid, &unsent].map(|it| it.sign(&mut asha, 1_000));
     assert_eq!(paid.show(&[&entries[0]]), "paid");
-    let body = json!({ "amount_minor": 300 });
+    let body = json!({ "amount_minor": 150 });
     let refund = paid.refund("r", &body);
+    paid.refund("s", &body);
     site.stop();
     if !has_records {
         std::fs::remove_file(site.path("operations.records")).unwrap();
@@ -43,6 +44,7 @@ fn pay_across_a_restore(has_records: bool) {
     assert_eq!(text(&paid.refund("r", &body)["id"]), text(&refund["id"]));
     site.bank().submit(&entries.map(|it| it.item));
     unsent.expect("status", "paid");
+    assert_eq!(unsent.refund("s", &body)["code"], "key-used");
     assert_eq!(paid.expect("refunded_minor", 300)["surplus_minor"], 0);
     assert_eq!(balance(&site.bank(), &account), 2_000);
     audited(&site.bank());

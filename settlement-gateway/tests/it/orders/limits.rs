@@ -57,3 +57,20 @@ async fn an_approval_pays_an_order_that_is_still_open() {
     })
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_delegate_who_reopens_the_page_gets_only_their_own_payment() {
+    at_bank(|bank| {
+        let [shop, owner, helper] = bank.wallets(["Shop", "Asha", "Ravi"]);
+        let body = json!({ "delegation": delegate(&owner, &helper, &caps(1_000, 5_000)) });
+        let [own, other] = [0; 2].map(|_| Order::new(&shop.api, "automatic"));
+        assert_eq!(
+            ["a", "b"].map(|key| outcome(own.pay_with(&helper.api, key, &body))),
+            ["paid"; 2]
+        );
+        assert_eq!(other.pay(&owner.api), "paid");
+        assert_eq!(outcome(other.pay_with(&helper.api, "c", &body)), "order-paid");
+        assert_eq!(balance(&bank.staff, &owner.account), FUNDS - 2_000);
+    })
+    .await;
+}

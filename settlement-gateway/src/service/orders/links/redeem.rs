@@ -47,7 +47,11 @@ pub(crate) async fn start(
         let (count, last) = last_order(app, link).await?;
         require_active(status_with(app, link, last.as_ref()).await?)?;
         let open = last.filter(|it| it.state.status == OrderStatus::Open);
-        if let Some(order) = open.as_ref().filter(|it| it.state.amount_minor == amount) {
+        // While bank time lags after an outage, an overdue order stays open but cannot be paid.
+        if let Some(order) = &open
+            && order.state.amount_minor == amount
+            && order.state.expires_at > app.clock.now()
+        {
             return Ok(order.clone());
         }
         app.cache.check_link_order_rate(&CustomerId(link.id).to_string())?;
@@ -89,7 +93,8 @@ fn amount(link: &Link, chosen: Option<u64>) -> Result<u64, Problem> {
 }
 
 async fn create_order(app: &Service, link: &Link, key: Id, amount: u64) -> Result<Order, Problem> {
-    let (details, deadline) = (link.details.clone(), now(app).await?.saturating_add(ORDER_SECONDS));
+    let (details, deadline) =
+        (link.details.clone(), holds::start_time(app).await?.saturating_add(ORDER_SECONDS));
     let body = NewOrder {
         amount_minor: Some(amount),
         reference: details.reference,
@@ -108,16 +113,14 @@ async fn create_order(app: &Service, link: &Link, key: Id, amount: u64) -> Resul
     create::create(app, (CustomerId(link.account), currency), key, body, Some(link.id)).await
 }
 
-async fn now(app: &Service) -> Result<u64, Problem> {
-    Ok(holds::bank_time(app).await?.max(app.clock.now()))
-}
-
 async fn status_with(app: &Service, link: &Link, last: Option<&Order>) -> Result<Status, Problem> {
     Ok(match last.map(|it| &it.state) {
         Some(state) if state.status == OrderStatus::Paid => Status::Completed,
         _ if is_inactive(app, link).await? => Status::Inactive,
         Some(state) if state.is_pending() => Status::Processing,
-        _ if link.expires_at.unwrap_or(u64::MAX) <= now(app).await? => Status::Expired,
+        _ if link.expires_at.unwrap_or(u64::MAX) <= holds::start_time(app).await? => {
+            Status::Expired
+        }
         _ => Status::Active,
     })
 }

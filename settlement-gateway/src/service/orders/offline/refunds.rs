@@ -18,7 +18,7 @@ use crate::service::posting::instruction::Instruction;
 use crate::service::posting::order_log::{self, RETRIES_MAX, contended, missing};
 use crate::service::posting::transfer::key_used;
 use crate::storage::db::orders::offline::{Change, REFUNDS, Refund, RefundKind};
-use crate::storage::db::orders::{Id, Order, Payment, Source, State, derive_id};
+use crate::storage::db::orders::{Id, Order, Payment, Source, State, attempt, derive_id};
 use hundi_journal::account::CustomerId;
 use hundi_journal::input::PARTS_MAX;
 use hundi_ledger::money::Amount;
@@ -53,6 +53,11 @@ pub(crate) async fn create(
         }
         let refund = plan(&order, key, body.amount_minor)?;
         let reference = refund.reference();
+        // The notes catch this too, unless a restore lost them. The journal would then take an
+        // equal transfer for a retry, and the order would record a refund that moved no money.
+        if app.with_db(move |db| attempt(db, &reference)).await?.is_some_and(|it| it.order != id) {
+            return Err(key_used("a refund of another order"));
+        }
         notes.store(app, key, order.state.account).await?;
         if let Err(problem) = post(app, me, &order.state, refund, recalled.clone()).await {
             if !problem.is_server_error()
