@@ -60,7 +60,12 @@ async fn every_hold_pays(release: &Path, dir: &Path) {
     let app = App::at(gateway.earlier.as_ref().unwrap());
     let paid = gateway.with(move |bank| {
         assert_eq!(bank.read("/v1/upgrade")["is_pending"], false);
-        assert_eq!(bank.read("/v1/holds"), stored["holds"]);
+        // Earlier releases had no `status`.
+        let mut holds = stored["holds"].clone();
+        for it in holds["holds"].as_array_mut().unwrap() {
+            it["hold"]["status"] = it["hold"]["state"].clone();
+        }
+        assert_eq!(bank.read("/v1/holds"), holds);
 
         let take = |at: usize, code: &str| {
             let voucher = json!({ "account": stored["accounts"]["shop"], "code": stored["vouchers"][at][code] });

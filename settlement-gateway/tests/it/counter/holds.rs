@@ -150,8 +150,8 @@ async fn what_cannot_be_collected_is_refused_with_its_cause() {
             (vec![share(account, 0)], json!("amount")),
             (vec![share("+91 98765 43212", 5)], json!("no-payer")),
             (vec![share(DINNER, 5)], json!("no-payer")),
-            (vec![share(account, 5); 65], Value::Null),
-            (vec![share(account, (1 << 48) - 1); 2], Value::Null),
+            (vec![share(account, 5); 65], json!("invalid-request")),
+            (vec![share(account, (1 << 48) - 1); 2], json!("amount-too-large")),
         ] {
             let (status, refused) = ask(shares);
             assert_eq!((status / 100, &refused["code"]), (4, &code), "{refused}");
