@@ -158,7 +158,7 @@ fn test_payers_produce_their_outcomes_with_the_printed_key() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_real_gateway_has_docs_but_no_test_helpers() {
+async fn a_real_gateway_has_docs_but_no_sandbox_routes() {
     let dir = tempfile::tempdir().unwrap();
     let (gateway, public) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
     let checked = gateway.with(move |admin| {
