@@ -132,8 +132,9 @@ fn judge_payment(
         if model.is_racing && response.refused(&[code, Open.code()]).is_ok() {
             return Ok("overtaken");
         }
-        if returned.key == key || returned.key.is_empty() && response.body["code"] == code {
-            return response.refused(&[code]);
+        let refusal = response.refused(&[code, order.status(model.now).code()]);
+        if returned.key == key || returned.key.is_empty() && refusal.is_ok() {
+            return refusal;
         }
     }
     if let Some(live) = live.filter(|it| it.payer == payer) {
