@@ -11,7 +11,7 @@ import { date, money, say } from "/counter/words.js";
 /**
  * @typedef {import("/counter/shop/parts.js").Shop} Shop
  * @typedef {{ id: string, url: string, status: string, currency: string, amount_minor?: number, description?: string,
- *   reference?: string, till?: string, single_use: boolean, created_at: number, expires_at?: number }} LinkData
+ *   account: string, reference?: string, till?: string, single_use: boolean, created_at: number, expires_at?: number }} LinkData
  */
 
 /** @param {LinkData} link */
@@ -23,7 +23,7 @@ export function Links({ shop }) {
     sum=${it.amount_minor ? money(it.amount_minor, it.currency) : say("shop-any-sum")}
     notes=${[it.till && tillName(shop, it.till), date(it.created_at)]} />`;
   return html`<a class="button do narrow" href="#/shop/links/new">${say("shop-link-new")}</a>
-    <${Pages} path="/v1/payment-links" field="payment_links" row=${row} empty=${say("shop-no-links")} />`;
+    <${Pages} path="/v1/payment-links?account=${shop.account}" field="payment_links" row=${row} empty=${say("shop-no-links")} />`;
 }
 
 /** @param {{ shop: Shop }} props */
@@ -73,6 +73,6 @@ export function Link({ shop, id }) {
             <p class="note">${say("shop-deactivate-why")}</p><//>`
           : isActive && html`<button onClick=${() => action.change({ isConfirming: true })}>${say("shop-deactivate")}</button>`}
         <section><h2>${say("shop-orders")}</h2>
-          <${OrderList} shop=${shop} filter=${{ payment_link: id }} empty=${say("shop-link-unused")} /></section></div></div>`;
+          <${OrderList} shop=${shop} filter=${{ account: link.account, payment_link: id }} empty=${say("shop-link-unused")} /></section></div></div>`;
   });
 }

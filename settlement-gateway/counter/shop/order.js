@@ -51,8 +51,11 @@ function Operations({ order }) {
 /** @param {{ order: OrderData }} props Offline money that arrived for the order, but does not pay it. */
 function Surplus({ order: { id, currency, surplus_minor: minor } }) {
   const [action, sum] = [useAction(`shop/orders/${id}/surplus`), money(minor, currency)];
+  // A request whose response was lost stays on screen until it is resolved.
+  if (!minor && !action.form.sent) return null;
   return html`<${ActionForm} action=${action} label=${say("shop-surplus-do", { sum })} canClose=${false}
-    submit=${() => action.send(`/v1/orders/${id}/return-surplus`)}><p class="note">${say("shop-surplus-why", { sum })}</p><//>`;
+    submit=${() => action.send(`/v1/orders/${id}/return-surplus`)}>
+    ${minor > 0 && html`<p class="note">${say("shop-surplus-why", { sum })}</p>`}<//>`;
 }
 
 /** @param {{ order: OrderData }} props */
@@ -81,7 +84,7 @@ export function Order({ shop, id }) {
     };
     return html`<div class="columns"><div><div class="deal"><p role="status"><${Status} status=${status} /></p>
           <h2 class="name">${orderTitle(order)}</h2><${Big} minor=${captured || order.amount_minor} currency=${currency} /></div>
-        ${order.surplus_minor > 0 && html`<${Surplus} order=${order} />`}
+        <${Surplus} order=${order} />
         ${status === "open" && html`<${Share} url=${order.checkout_url} title=${shop.name} />`}<${Operations} order=${order} /></div>
       <div>${order.refunded_minor > 0 && html`<${Refunds} order=${order} />`}
         ${items.length > 0 && html`<section><h2>${say("shop-items")}</h2><ul class="list">${items.map((it) => html`<${Row} title=${it.name}

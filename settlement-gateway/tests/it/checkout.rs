@@ -95,6 +95,9 @@ async fn a_reusable_link_makes_orders_until_it_is_deactivated_or_expires() {
         assert_eq!([&page["payment_links"][0]["id"], &page["next"]], [id(&brief); 2]);
         let page = shop.read(&format!("{LINKS}?limit=1&after={}", id(&brief)));
         assert_eq!([&page["payment_links"][0]["id"], &page["next"]], [&link["id"], &Value::Null]);
+        let of_account = format!("{LINKS}?account={account}");
+        assert_eq!(shop.read(&of_account), shop.read(LINKS));
+        assert_eq!(payer.get(&of_account).1["code"], "no-account");
         assert_eq!(payer.read(LINKS)["payment_links"], json!([]));
     })
     .await;

@@ -60,7 +60,8 @@ export function useOrder({ id, isLink, code: scanned }) {
   useEffect(() => {
     let [timer, isOpen, hasView] = [0, true, false];
     const load = async () => {
-      const timeout = new Promise((resolve) => { if (scanned) setTimeout(resolve, PATIENCE_MS, { failure: { status: 0 } }); });
+      // Only the first attempt is cut short, or a slow network would never load an order whose code is unusable.
+      const timeout = new Promise((resolve) => { if (scanned && !timer) setTimeout(resolve, PATIENCE_MS, { failure: { status: 0 } }); });
       const request = atCheckout(isLink ? `links/${id}` : id).then((view) => ({ view }), (failure) => ({ failure }));
       const { view, failure } = await Promise.race([request, timeout]);
       const code = codeIn(view?.wallet_url) ?? scanned;

@@ -19,9 +19,10 @@ use crate::storage::db::payment_links::{self, DEACTIVATED, LINKS, Link};
 use futures::future::try_join_all;
 use hundi_journal::account::CustomerId;
 use hundi_ledger::money::Amount;
-use hundi_node::api::window::Pagination;
 use hundi_risk::DAY;
+use serde::Deserialize;
 use serde_json::json;
+use utoipa::IntoParams;
 
 pub(crate) fn commands() -> Vec<Command> {
     vec![
@@ -156,9 +157,20 @@ fn expiry(body: &NewPaymentLink, now: u64) -> Result<Option<u64>, Problem> {
     Err(Problem::input(detail).with_code("expiry"))
 }
 
+#[derive(Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+struct LinkFilter {
+    /// Only the links of this account.
+    account: Option<String>,
+    /// Cursor: `next` from the previous page.
+    after: Option<String>,
+    /// Page size, at most 100. Defaults to 20.
+    limit: Option<usize>,
+}
+
 async fn list_links(
     Call { app, by: me, .. }: Call,
-    page: Pagination,
+    page: LinkFilter,
 ) -> Result<PaymentLinks, Problem> {
     let limit = page.limit.unwrap_or(PAGE_LINKS);
     if !(1..=PAGE_LINKS_MAX).contains(&limit) {
@@ -171,7 +183,10 @@ async fn list_links(
         Some(id) => Some(find_own(&app, &me, id).await?),
         None => None,
     };
-    let accounts: Vec<Id> = me.all_accounts().iter().map(|it| it.0).collect();
+    let accounts: Vec<Id> = match page.account.as_deref() {
+        None => me.all_accounts().iter().map(|it| it.0).collect(),
+        account => vec![me.account(account)?.0.0],
+    };
     let links = app
         .with_db(move |db| payment_links::list(db, &accounts, after.as_ref(), limit + 1))
         .await?;

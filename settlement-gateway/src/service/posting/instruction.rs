@@ -28,6 +28,8 @@ pub(crate) struct Instruction {
     /// Records signed by the payer's phone that return unspent offline funds to the account. They
     /// are applied first, in the same commit, so that the payment can use that money.
     pub(crate) recalled: Vec<Vec<u8>>,
+    /// A recovery record that precedes `input` in the same commit, even if that is rejected.
+    pub(crate) intent: Option<Box<Input>>,
     /// Recovery records that are appended in the same commit, unless the journal rejects `input`.
     pub(crate) records: Vec<Input>,
     /// If the journal has the record with this ID, nothing is posted.
@@ -46,6 +48,8 @@ pub(crate) enum PauseCheck {
     Session(bool),
     /// Look up in the database whether this account is paused.
     Account(CustomerId),
+    /// Like `Account`, but ignore a pause that the customer set.
+    ByBank(CustomerId),
 }
 
 impl Instruction {
@@ -57,6 +61,7 @@ impl Instruction {
             switches: None,
             payee: None,
             recalled: Vec::new(),
+            intent: None,
             records: Vec::new(),
             unused_record: None,
             memo: None,

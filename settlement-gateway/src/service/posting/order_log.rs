@@ -4,9 +4,9 @@
 //! its hold. The journal accepts each version once, so of two racing changes one has no effect: the
 //! function returns `false`, and its caller loads the order and decides again.
 
-use super::holds;
-use super::instruction::Instruction;
+use super::instruction::{Instruction, PauseCheck};
 use super::transfer::{insufficient_funds, posting_error};
+use super::{holds, lookup};
 use crate::bank::handle::AskBankError;
 use crate::dto::orders::{CaptureMethod, Failure, OrderStatus, PaymentMethod};
 use crate::service::Service;
@@ -14,12 +14,13 @@ use crate::service::error::Problem;
 use crate::service::safety::projection;
 use crate::service::safety::recovery_records::Fact;
 use crate::storage::db::holds::convert;
+use crate::storage::db::orders::offline::{Change, REFUNDS, Refund, RefundKind};
 use crate::storage::db::orders::{self, Id, Order, Payment, Source, State};
 use crate::storage::db::payment_links::DEACTIVATED;
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::HandleError;
 use hundi_journal::hold::{Actor, Ending, Hold, HoldError, HoldInput, HoldTerms};
-use hundi_journal::input::Input;
+use hundi_journal::input::{Input, OperationKind};
 use hundi_journal::operation::OperateError;
 use hundi_ledger::money::Amount;
 use hundi_node::money::parse_currency;
@@ -101,6 +102,12 @@ pub(crate) async fn retain_journalled(
 /// Makes the change that needs no request, if there is one: an expiry, the end of the order's link,
 /// or the rest of a partly recovered commit. Returns whether `state` is out of date.
 async fn advance(app: &Service, state: &State) -> Result<bool, Problem> {
+    if let Some(Change::RefundIntent(refund)) = state.offline
+        && is_unrecorded(app, state, refund).await?
+        && writable_time(app).await?.is_some()
+    {
+        return append(app, refunded(state.next(app.clock.micros()), refund)).await.map(|_| true);
+    }
     let Some(due) = state.due_at() else { return Ok(false) };
     let Some(now) = writable_time(app).await? else { return Ok(false) };
     let hold = match state.escrow() {
@@ -126,6 +133,17 @@ async fn advance(app: &Service, state: &State) -> Result<bool, Problem> {
         _ => return Ok(false),
     };
     append(app, next).await.map(|_| true)
+}
+
+/// Whether a refund was posted, but is in no order. The key of a rejected refund can be reused.
+async fn is_unrecorded(app: &Service, state: &State, refund: Refund) -> Result<bool, Problem> {
+    let reference = refund.reference();
+    let Some((posted, _)) = lookup::find_posted(app, reference).await? else { return Ok(false) };
+    let [from, to] = [state.account, refund.payer].map(CustomerId);
+    projection::catch_up(app).await?;
+    Ok(posted.kind == OperationKind::Transfer { from, to }
+        && posted.amount.minor() == refund.minor
+        && app.with_db(move |db| REFUNDS.get(db, &reference)).await?.is_none())
 }
 
 /// A failed payment can reopen an order after its link was deactivated.
@@ -160,8 +178,32 @@ pub(crate) async fn capture(
 ) -> Result<bool, Problem> {
     let input =
         Input::Hold(HoldInput::Capture { pot: hold.terms.pot(), amount: Some(amount), actor });
-    let instruction = Instruction { input, ..Instruction::capture(&hold.terms, actor, None) };
+    let mut instruction = Instruction { input, ..Instruction::capture(&hold.terms, actor, None) };
+    if state.status == OrderStatus::Authorized {
+        // The merchant may have delivered, so the payer cannot back out by pausing their account.
+        instruction.pause = PauseCheck::ByBank(hold.terms.owner);
+    }
     commit(app, instruction, &captured(state.next(app.clock.micros()), amount.minor())).await
+}
+
+/// Posts the refund of an offline payment. Its transfer does not name the order, so an intent
+/// precedes it, from which [`advance`] completes a partly recovered commit.
+pub(crate) async fn refund_offline(
+    app: &Service,
+    state: &State,
+    refund: Refund,
+    transfer: Instruction,
+) -> Result<bool, Problem> {
+    let intent =
+        State { offline: Some(Change::RefundIntent(refund)), ..state.next(app.clock.micros()) };
+    let next = refunded(intent.next(0), refund);
+    let instruction = Instruction {
+        unused_record: Some(intent.record_id()),
+        intent: Some(Box::new(note(&intent))),
+        records: vec![note(&next)],
+        ..transfer
+    };
+    finish(app, &next, instruction.post(app).await?.map(drop)).await
 }
 
 /// Returns any held money to its payer. If the actor is the merchant, this cancels the order.
@@ -240,6 +282,13 @@ pub(crate) fn captured(next: State, captured_minor: u64) -> State {
     State { status: OrderStatus::Paid, captured_minor, paid_at, ..authorized(next) }
 }
 
+fn refunded(mut next: State, refund: Refund) -> State {
+    if refund.kind != RefundKind::Surplus {
+        next.refunded_offline_minor = next.refunded_offline_minor.saturating_add(refund.minor);
+    }
+    State { offline: Some(Change::Refund(refund)), ..next }
+}
+
 fn returned(next: State, actor: Actor) -> State {
     let failure = match actor {
         _ if actor == Actor::Account(CustomerId(next.account)) => {
@@ -259,11 +308,7 @@ fn note(state: &State) -> Input {
     Input::Note(Fact::Order(state.clone().into()).encode(state.record_id(), state.changed_micros))
 }
 
-pub(crate) async fn commit(
-    app: &Service,
-    instruction: Instruction,
-    next: &State,
-) -> Result<bool, Problem> {
+async fn commit(app: &Service, instruction: Instruction, next: &State) -> Result<bool, Problem> {
     let instruction = Instruction {
         unused_record: Some(next.record_id()),
         records: vec![note(next)],

@@ -3,6 +3,7 @@
 use super::instruction::{Instruction, PauseCheck};
 use super::{kill_switches, lookup};
 use crate::bank::handle::AskBankError;
+use crate::dto::customer_details::PausedBy;
 use crate::service::Service;
 use crate::service::current_customer::find_open_account;
 use crate::service::error::Problem;
@@ -53,6 +54,15 @@ impl Instruction {
                 return Err(Problem::conflict("the payer's account is paused: resume it first")
                     .with_code("paused"));
             }
+            PauseCheck::ByBank(payer) => {
+                let pause = app.with_db(move |it| customer_details::paused(it, &payer)).await?;
+                if pause.is_some_and(|it| it.by == PausedBy::Bank) {
+                    return Err(Problem::conflict(
+                        "the bank has paused the payer's account: try again later",
+                    )
+                    .with_code("paused"));
+                }
+            }
             _ => {}
         }
         if let Some((account, ways)) = self.switches {
@@ -76,8 +86,17 @@ impl CheckedInstruction {
     /// Posts the instruction to the journal. Stores its memo and cash slip in the database first,
     /// so that the posting never appears without them, and deletes them if the journal rejects it.
     pub(crate) async fn post(self, app: &Service) -> Result<PostResult, Problem> {
-        let Instruction { input, reference, recalled, records, unused_record, memo, slip, .. } =
-            self.0;
+        let Instruction {
+            input,
+            reference,
+            recalled,
+            intent,
+            records,
+            unused_record,
+            memo,
+            slip,
+            ..
+        } = self.0;
         let (memo_key, has_notes) =
             (memo.as_ref().map(|(key, _)| *key), memo.is_some() || slip.is_some());
         if has_notes {
@@ -88,8 +107,9 @@ impl CheckedInstruction {
             app.with_db(store).await?;
         }
         let first = (!recalled.is_empty()).then_some(Input::Submit { items: recalled });
-        let index = usize::from(first.is_some());
-        let inputs = first.into_iter().chain([input]).chain(records).collect();
+        let index = usize::from(first.is_some()) + usize::from(intent.is_some());
+        let inputs =
+            first.into_iter().chain(intent.map(|it| *it)).chain([input]).chain(records).collect();
         let done = app.bank.handle_unless_recorded(unused_record, inputs).await;
         // A rejected retry must not delete the memo and cash slip number of the original posting.
         if has_notes

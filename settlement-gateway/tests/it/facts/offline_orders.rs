@@ -17,6 +17,32 @@ fn a_terminal_whose_grant_was_lost_is_still_paid() {
     pay_across_a_restore(false);
 }
 
+/// A refund is the file's last three records: intent, transfer, order.
+#[test]
+fn a_partly_recovered_refund_counts_once() {
+    let mut site = Site::new();
+    let [(shop, account)] = site.customers(5_000);
+    let (mut asha, _) = open(&site.bank(), "Asha", 11, 2_000, 2_000);
+    let sale = Sale::new(&site.bank(), &shop, "paid");
+    assert_eq!(sale.show(&[&sale.sign(&mut asha, 1_000)]), "paid");
+    site.back_up();
+    let body = json!({ "amount_minor": 600 });
+    let refund = sale.refund("first", &body);
+    site.stop();
+    let file = std::fs::read_to_string(site.path("operations")).unwrap();
+    let lines: Vec<&str> = file.split_inclusive('\n').collect();
+    let last = lines.iter().rposition(|it| it.contains("\"record\"")).unwrap();
+    std::fs::write(site.path("operations"), lines[..last].concat()).unwrap();
+    site.restore_backup();
+    site.rebuild("--operations", "operations");
+    site.start();
+
+    assert_eq!(sale.refund("second", &body)["code"], "returned");
+    assert_eq!(text(&sale.refund("first", &body)["id"]), text(&refund["id"]));
+    assert_eq!(balance(&site.bank(), &account), 5_400);
+    audited(&site.bank());
+}
+
 fn pay_across_a_restore(has_records: bool) {
     let mut site = Site::new();
     let [(shop, account)] = site.customers(300);

@@ -1,4 +1,4 @@
-//! Orders paid by delegates, minors and wards.
+//! Orders paid by delegates, minors, wards and paused accounts.
 
 use super::{Order, outcome};
 use crate::counter::customer;
@@ -28,6 +28,21 @@ async fn uncaptured_money_returns_to_daily_limits() {
             );
             assert!(fourth.pay(payer).contains("day"));
         }
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_the_banks_pause_blocks_a_capture() {
+    at_bank(|bank| {
+        let [shop] = bank.wallets(["Shop"]);
+        let (payer, account) = customer(&bank.staff, &bank.public, "Ravi", "98765 43210", FUNDS);
+        let [first, second] = [0; 2].map(|_| Order::new(&shop.api, "manual"));
+        assert_eq!([first.pay(&payer), second.pay(&payer)], ["authorized"; 2]);
+        payer.ok("/v1/me/pause", &json!({}));
+        assert_eq!(first.capture(None), "paid");
+        bank.staff.ok(&format!("/v1/accounts/{account}/pause"), &json!({}));
+        assert_eq!(second.capture(None), "paused");
     })
     .await;
 }

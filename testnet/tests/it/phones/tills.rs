@@ -9,7 +9,8 @@ use serde_json::{Value, json};
 #[test]
 #[ignore = "browser: needs chromium, page"]
 fn each_phone_shows_its_own_total_and_the_merchant_view_shows_all() {
-    let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    bank.set(&format!("time_zone = {:?}", crate::midday_zone())).unwrap();
     let front = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
     let accounts: Value = bank.client().get("/v1/accounts").unwrap();
     let invitation =
@@ -21,6 +22,7 @@ fn each_phone_shows_its_own_total_and_the_merchant_view_shows_all() {
     let (asha, picture) =
         (bank.welcome(&driver, "Asha", false).unwrap(), bank.dir().join("code.png"));
     for (till, sum) in [(&front, "70"), (&back, "800")] {
+        crate::set_midday_zone(till);
         ask(till, sum, "tea", &picture);
         pay(&asha, &picture, &format!("Pay ₹{sum}"));
         till.press("Next customer").unwrap();

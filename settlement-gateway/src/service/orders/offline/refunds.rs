@@ -17,7 +17,7 @@ use crate::service::policy::enforce;
 use crate::service::posting::instruction::Instruction;
 use crate::service::posting::order_log::{self, RETRIES_MAX, contended, missing};
 use crate::service::posting::transfer::key_used;
-use crate::storage::db::orders::offline::{Change, REFUNDS, Refund, RefundKind};
+use crate::storage::db::orders::offline::{REFUNDS, Refund, RefundKind};
 use crate::storage::db::orders::{Id, Order, Payment, Source, State, attempt, derive_id};
 use hundi_journal::account::CustomerId;
 use hundi_journal::input::PARTS_MAX;
@@ -154,16 +154,13 @@ async fn post(
     let ends = [state.account, refund.payer].map(CustomerId);
     let currency = me.account(Some(&ends[0].to_string()))?.1.currency;
     enforce::check_refund(app, me, refund.key, (ends[1], refund.minor)).await?;
-    let mut next =
-        State { offline: Some(Change::Refund(refund)), ..state.next(app.clock.micros()) };
-    if refund.kind != RefundKind::Surplus {
-        next.refunded_offline_minor = next.refunded_offline_minor.saturating_add(refund.minor);
-    }
     let instruction = Instruction::offline_refund(
         me,
         refund.reference(),
         (currency, Amount::new(refund.minor)?),
         ends,
     );
-    order_log::commit(app, Instruction { recalled, ..instruction }, &next).await.map(drop)
+    order_log::refund_offline(app, state, refund, Instruction { recalled, ..instruction })
+        .await
+        .map(drop)
 }

@@ -1,6 +1,7 @@
 //! Settles the offline payment that a payer shows to the checkout page or the merchant's till.
 
 use super::{record, watch};
+use crate::bank::handle::SubmissionPermits;
 use crate::base::payment_id::PaymentId;
 use crate::base::terminal_key;
 use crate::dto::offline_orders::{
@@ -22,6 +23,8 @@ use hundi_ledger::offer::Offer;
 use hundi_ledger::record::item::Item;
 use hundi_node::code::{CODES_MAX, Progress, Reader};
 use hundi_node::engine::ask;
+use std::sync::Arc;
+use tokio::sync::Semaphore;
 
 pub(super) fn command() -> Command {
     change(
@@ -102,6 +105,7 @@ fn read_codes(codes: &[String]) -> Result<Progress, Problem> {
 
 /// Submits the entries in a wallet's messages to the journal, and returns their IDs.
 async fn settle(app: &Service, messages: &[Vec<u8>]) -> Result<Vec<Hash>, Problem> {
+    let permits = admit(app, messages)?;
     let (mut ids, mut items) = (Vec::new(), Vec::new());
     for offer in messages.iter().filter_map(|it| Offer::decode(it.get(1..)?).ok()) {
         let Ok(Item::Entry(entry)) = Item::decode(&app.network, &offer.entry) else {
@@ -116,7 +120,8 @@ async fn settle(app: &Service, messages: &[Vec<u8>]) -> Result<Vec<Hash>, Proble
     }
     // A rebuild recovers entries from the mesh.
     app.daemon.command(ask::Publish { items: items.clone() }).await.map_err(|_| try_later())?;
-    for verdict in app.bank.submit(Submission::decode(&app.network, &items)).await?.verdicts {
+    let submission = Submission::decode(&app.network, &items);
+    for verdict in app.bank.submit_with_permits(submission, Some(permits)).await?.verdicts {
         match verdict {
             Verdict::Decided { .. } | Verdict::Held { .. } => {}
             Verdict::Later(_) => return Err(try_later()),
@@ -124,6 +129,17 @@ async fn settle(app: &Service, messages: &[Vec<u8>]) -> Result<Vec<Hash>, Proble
         }
     }
     Ok(ids)
+}
+
+/// Reserves capacity from the limits that all uploads of entries share.
+fn admit(app: &Service, messages: &[Vec<u8>]) -> Result<SubmissionPermits, Problem> {
+    let take = |limit: &Arc<Semaphore>, count: usize| {
+        let count = u32::try_from(count).unwrap_or(u32::MAX);
+        Arc::clone(limit).try_acquire_many_owned(count).map_err(|_| try_later())
+    };
+    let bytes = take(&app.admission.submission_bytes, messages.iter().map(Vec::len).sum())?;
+    let items = take(&app.admission.decode_permits, messages.len())?;
+    Ok(SubmissionPermits { _bytes: Arc::new(bytes), _items: items })
 }
 
 fn outcome(order: &Order, entries: &[Entry]) -> OfflineOutcome {

@@ -30,6 +30,8 @@ pub(crate) const REFUNDS: Collection<Refund> = Collection::of("order offline ref
 pub(crate) enum Change {
     Entry(Entry),
     Refund(Refund),
+    /// Precedes a refund's transfer, which the journal may still reject.
+    RefundIntent(Refund),
 }
 
 #[derive(
@@ -101,7 +103,7 @@ impl History {
                 }
             }
             Some(Change::Refund(refund)) => self.refunds.push(refund),
-            None => {}
+            Some(Change::RefundIntent(_)) | None => {}
         }
         self
     }
@@ -200,6 +202,6 @@ pub(super) fn index_stmts(state: &State) -> Result<Vec<SqlStatement>, StoreError
             let key = request_key(&state.account, state.request_id());
             vec![REQUESTS.forgetting(&key), REQUESTS.adding(&key, None, &state.id)?]
         }
-        None => Vec::new(),
+        Some(Change::RefundIntent(_)) | None => Vec::new(),
     })
 }
