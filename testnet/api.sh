@@ -81,19 +81,27 @@ END
 # Not asked: what looks for nodes, which would be at any address that chance makes up.
 # Nor what logs out whoever asks.
 ask() {
-    "$schemathesis" run "http://$1${3-/v1}/openapi.json" --header "Authorization: Bearer $2" \
-        --header "Idempotency-Key: once" --exclude-path /v1/logins/end \
+    "$schemathesis" run "${@:2}" --header "Authorization: Bearer $1" --exclude-path /v1/logins/end \
         --exclude-path /v1/dial --exclude-path /v1/reach --phases coverage,fuzzing --seed "$SEED" --max-examples "$EXAMPLES" \
         --generation-database none --checks "$CHECKS" --continue-on-failure --warnings off
 }
 for home in bank device; do
-    ask "$(sed 's/.*"address":"\([^"]*\)".*/\1/' $home/api.json)" "$(cat $home/api.token)"
+    url=http://$(sed 's/.*"address":"\([^"]*\)".*/\1/' $home/api.json)
+    # No idempotency keys here: a repeated one would keep later requests from reaching their handler.
+    python3 - "$url" >$home.json <<'END'
+import json, sys, urllib.request
+api = json.load(urllib.request.urlopen(f"{sys.argv[1]}/v1/openapi.json"))
+for post in (path["post"] for path in api["paths"].values() if "post" in path):
+    post["parameters"] = [it for it in post.get("parameters", []) if it["name"].lower() != "idempotency-key"]
+json.dump(api, sys.stdout)
+END
+    ask "$(cat $home/api.token)" $home.json --url "$url"
 done
-ask "$people" "$customer"
+ask "$customer" "http://$people/v1/openapi.json" --header "Idempotency-Key: once"
 user=$(python3 - "$payapp" <<'END'
 import json, sys, urllib.request
 login = json.dumps({"email": "asha@example.org", "password": "correct horse battery"}).encode()
 print(json.load(urllib.request.urlopen(f"http://{sys.argv[1]}/api/auth/login", login))["access_token"])
 END
 )
-ask "$payapp" "$user" ""
+ask "$user" "http://$payapp/openapi.json" --header "Idempotency-Key: once"

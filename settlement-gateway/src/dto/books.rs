@@ -1,5 +1,6 @@
 //! Trial balances and journal audit results.
 
+use super::extended::extend_schema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
@@ -37,7 +38,7 @@ pub struct TrialBalance {
 }
 
 /// The trial balances, both signed and in debit and credit columns.
-#[derive(Clone, Debug, Serialize, ToSchema)]
+#[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
 pub struct BooksReport {
     /// The signed balances: credits are positive.
@@ -46,6 +47,11 @@ pub struct BooksReport {
     /// The same balances in columns, by currency.
     pub columns: BTreeMap<String, TrialColumns>,
 }
+
+extend_schema!(BooksReport, Books, {
+    /// The same balances in debit and credit columns, by currency.
+    columns: BTreeMap<String, TrialColumns>,
+});
 
 impl From<Books> for BooksReport {
     fn from(books: Books) -> Self {

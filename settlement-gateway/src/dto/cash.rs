@@ -1,5 +1,6 @@
 //! Cash: tills, receipts and corrections.
 
+use super::extended::extend_schema;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -102,9 +103,13 @@ pub struct TillSheet {
 
 /// A till with its cash transactions and blind counts.
 #[derive(Serialize, ToSchema)]
+#[schema(as = TillSheet)]
 pub(crate) struct TillReport {
     #[serde(flatten)]
-    pub(crate) sheet: TillSheet,
+    pub(crate) till: Till,
+    /// The cash transactions, oldest first.
+    #[schema(value_type = Vec<CashReceipt>)]
+    pub(crate) cash: Vec<Cash>,
     /// The blind counts, oldest first.
     pub(crate) blind_counts: Vec<BlindCount>,
 }
@@ -161,7 +166,7 @@ pub struct Cash {
 }
 
 /// A cash transaction, with the debt that its correction has left.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct CashReceipt {
     /// The transaction.
@@ -171,6 +176,12 @@ pub struct CashReceipt {
     #[serde(default)]
     pub owed_minor: u64,
 }
+
+extend_schema!(CashReceipt, Cash, {
+    /// The uncollected part of a correction, in minor units. Absent in a till's list.
+    #[schema(required = false)]
+    owed_minor: u64,
+});
 
 /// A correction to a cash transaction.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

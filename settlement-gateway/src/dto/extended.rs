@@ -32,6 +32,37 @@ impl<Base: ToSchema, Extra: ToSchema> ToSchema for Extended<Base, Extra> {
     }
 }
 
+/// Gives a public wrapper of `$base` the schema of [`Extended`], with the listed extra fields.
+macro_rules! extend_schema {
+    ($wrapper:ty, $base:ty, { $($fields:tt)* }) => {
+        const _: () = {
+            use utoipa::openapi::{RefOr, Schema};
+
+            #[derive(utoipa::ToSchema)]
+            #[expect(dead_code, reason = "only its schema is used")]
+            struct Extra { $($fields)* }
+            type Both = $crate::dto::extended::Extended<$base, Extra>;
+
+            impl utoipa::PartialSchema for $wrapper {
+                fn schema() -> RefOr<Schema> {
+                    Both::schema()
+                }
+            }
+
+            impl utoipa::ToSchema for $wrapper {
+                fn name() -> std::borrow::Cow<'static, str> {
+                    Both::name()
+                }
+
+                fn schemas(schemas: &mut Vec<(String, RefOr<Schema>)>) {
+                    Both::schemas(schemas);
+                }
+            }
+        };
+    };
+}
+pub(super) use extend_schema;
+
 fn merge(mut base: RefOr<Schema>, extra: RefOr<Schema>) -> RefOr<Schema> {
     if let (RefOr::T(Schema::Object(base)), RefOr::T(Schema::Object(extra))) = (&mut base, extra) {
         base.properties.extend(extra.properties);

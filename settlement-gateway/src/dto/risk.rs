@@ -3,6 +3,7 @@
 //! A scorecard is a scoring model that adds up points for each of an account's risk factors
 //! (inputs).
 
+use super::extended::extend_schema;
 use hundi_risk::card::Card;
 use hundi_risk::facts::Input;
 use hundi_risk::rules::{Action, Kind, Rule, RuleMatch};
@@ -127,7 +128,7 @@ pub struct Policy {
 }
 
 /// The risk policy, with the rule for large payments.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct RiskSettings {
     /// The scoring model, limit tiers and other rules.
@@ -136,6 +137,11 @@ pub struct RiskSettings {
     /// The rule that matches by amount alone. Absent at older gateways.
     pub large: Option<SetRule>,
 }
+
+extend_schema!(RiskSettings, Policy, {
+    /// The rule that matches by amount alone.
+    large: Option<SetRule>,
+});
 
 /// A request to update the rule for large payments. Omitted fields are unchanged.
 #[derive(Deserialize, ToSchema)]

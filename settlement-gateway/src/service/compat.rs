@@ -270,7 +270,7 @@ pub(crate) fn check_credited(paid: &Payment) -> Result<(), Problem> {
 
 /// Whether a rejection is temporary, so that the app should retry the same request.
 pub(crate) fn is_retryable(refused: &Problem) -> bool {
-    let of_bank = ["not-yet", "stopped", "switched-off", "too-many"];
+    let of_bank = ["not-yet", "stopped", "bank-stopped", "switched-off", "too-many"];
     let of_payer = [
         "paused",
         "new-customer",

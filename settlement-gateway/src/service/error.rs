@@ -241,7 +241,8 @@ impl From<HandleError> for Problem {
     fn from(error: HandleError) -> Self {
         let advised = |advice: &str| format!("{error}: {advice}");
         let code = match &error {
-            HandleError::Stopped => Some("stopped"),
+            // Wallets translate `stopped` as a frozen phone.
+            HandleError::Stopped => Some("bank-stopped"),
             HandleError::UnknownCustomer(_) => Some("no-account"),
             HandleError::UnknownAuthor(_) => Some("no-device"),
             HandleError::Operate(OperateError::Funds(_))

@@ -117,3 +117,22 @@ async fn every_schema_with_an_id_has_a_status() {
     })
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn extended_responses_keep_their_schema_names() {
+    at_a_bank(|bank, _| {
+        let api = bank.read("/v1/openapi.json");
+        for (path, name, added) in [
+            ("/v1/books", "Books", "columns"),
+            ("/v1/risk", "RiskPolicy", "large"),
+            ("/v1/cash/{id}", "Cash", "owed_minor"),
+            ("/v1/tills/{id}", "TillSheet", "blind_counts"),
+        ] {
+            let body =
+                &api["paths"][path]["get"]["responses"]["200"]["content"]["application/json"];
+            assert_eq!(body["schema"]["$ref"], format!("#/components/schemas/{name}"));
+            assert!(api["components"]["schemas"][name].to_string().contains(added), "{name}");
+        }
+    })
+    .await;
+}

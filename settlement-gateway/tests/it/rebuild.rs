@@ -262,7 +262,8 @@ fn an_old_copy_signs_nothing_until_it_has_caught_up() {
     let answer = &api.submit(std::slice::from_ref(&next.item))[0];
     assert_eq!((&answer["verdict"], &answer["reason"]), (&json!("retry"), &json!("bank_stopped")));
     let limit = json!({ "author": little.asha.author.to_string(), "limit_minor": 70 });
-    assert_eq!(api.post("/v1/limits", &limit).0, 409);
+    let (status, problem) = api.post("/v1/limits", &limit);
+    assert_eq!((status, &problem["code"]), (409, &json!("bank-stopped")));
     assert_eq!(api.read("/v1/limits")["limits"], json!([]), "what was refused is not kept");
     assert!(newest_checkpoint(&dir, &little.asha) < number, "nothing was signed");
     assert_eq!(api.read("/v1/status")["epoch"], signed);

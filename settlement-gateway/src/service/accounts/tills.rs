@@ -111,7 +111,8 @@ async fn show_one(Call { app, at: id, .. }: Call) -> Result<TillReport, Problem>
     let sheet = load_sheet(&app, find_till(&app, &id).await?).await?;
     let id = parse_till_id(&sheet.till)?;
     Ok(TillReport {
-        sheet,
+        till: sheet.till,
+        cash: sheet.cash,
         blind_counts: app.with_db(move |db| tills::blind_counts(db, &id)).await?,
     })
 }

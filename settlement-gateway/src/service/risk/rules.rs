@@ -8,6 +8,7 @@ use crate::dto::risk::{
 use crate::dto::staff::Role::Reviewer;
 use crate::service::command::{Call, Command, change, find, read};
 use crate::service::error::Problem;
+use crate::service::safety::recovery_records::require_format;
 use crate::service::{Service, blocking};
 use crate::storage::db::risk::{self, StoredRule};
 use data_encoding::HEXLOWER;
@@ -62,6 +63,10 @@ async fn set(Call { app, .. }: Call, body: ChangeRule) -> Result<RiskSettings, P
     app.state.invalidate_caches();
     let policy = Policy::current(&app).await?;
     let (rule, last) = (apply_change(&policy, body)?, app.bank.ask(|bank| bank.events()).await?);
+    if rule.is_large() {
+        // An older gateway would read it as the `amount` rule, which exempts new payers.
+        require_format(&app, 4).await?;
+    }
     let was_on = policy
         .enabled_rules()
         .find(|it| it.rule.name() == rule.name() && rule.action != Action::Off);

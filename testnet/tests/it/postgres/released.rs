@@ -57,6 +57,8 @@ fn holds_of_format_1_wait_for_the_upgrade_while_payments_continue() {
     );
     assert_eq!(run(&["hold", "list"]), stored["holds"]);
     assert!(matches!(take(), Err(ClientError::Refused { status: 503, .. })));
+    let large = client.post::<Value>("/v1/risk/large", &json!({ "action": "hold" }));
+    assert!(matches!(large, Err(ClientError::Refused { status: 503, .. })));
     run(&["account", "fund", shop.as_str().unwrap(), "5"]);
     for _ in 0..2 {
         assert_eq!(run(&["upgrade"]), json!({ "format": 4, "supported": 4, "is_pending": false }));
