@@ -85,7 +85,8 @@ enum Command {
     Run(run::RunArgs),
     /// Run a temporary bank with demo customers.
     ///
-    /// Runs until interrupted, then deletes all its data.
+    /// Runs until interrupted, then deletes all its data. It ignores --dir and HUNDI_GATEWAY_DIR,
+    /// so that it can never touch a real bank.
     Sandbox(sandbox::SandboxArgs),
     /// Move a sandbox's clock forward.
     ///
@@ -250,6 +251,9 @@ pub(crate) fn execute(args: Args) -> Result<Report, Failure> {
         return Ok(Report::new("", json!({ "folder": folder })));
     }
     if let Command::Sandbox(options) = &args.command {
+        if args.dir.is_some() {
+            hundi_node::command_line::tell(sandbox::DIR_IGNORED);
+        }
         return sandbox::run(options, args.json);
     }
     let json = args.json;

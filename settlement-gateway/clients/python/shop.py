@@ -68,7 +68,7 @@ def buy(cart: str) -> str:
 
 
 def refund(order_id: str) -> None:
-    body = models.NewRefund(reason="requested_by_customer")
+    body = models.NewOrderRefund(reason="requested_by_customer")
     checked(create_order_refund.sync(order_id, client=client, body=body, idempotency_key=f"refund-{order_id}"))
     refresh(order_id)
 

@@ -40,6 +40,8 @@ const HISTORY: [(usize, &str, u64, u64, &str); 5] = [
     (1, "pharmacy", 180, 1, "Tablets"),
     (2, "shopkeeper", 95, 1, "Soap"),
 ];
+pub(super) const DIR_IGNORED: &str =
+    "The sandbox ignores --dir and HUNDI_GATEWAY_DIR: its data is always temporary.";
 const NO_WALLET: &str = "For wallets, run `hundi-testnet page` and start the sandbox again.";
 
 #[derive(Debug, Args)]

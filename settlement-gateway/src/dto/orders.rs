@@ -4,7 +4,8 @@ use super::mandates::ApprovalResponse;
 use super::offline_orders::OfflinePayment;
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_api::counter::Place;
-use serde::{Deserialize, Serialize};
+use serde::de::Error;
+use serde::{Deserialize, Deserializer, Serialize};
 use std::collections::BTreeMap;
 use utoipa::{IntoParams, ToSchema};
 
@@ -206,10 +207,10 @@ pub(crate) struct OrderFilter {
     /// Only orders of this account.
     pub(crate) account: Option<String>,
     /// Only orders created at or after this time, in Unix seconds.
-    #[serde(alias = "created_from")]
+    #[serde(alias = "created_from", default, deserialize_with = "unix_seconds")]
     pub(crate) from: Option<u64>,
     /// Only orders created at or before this time.
-    #[serde(alias = "created_to")]
+    #[serde(alias = "created_to", default, deserialize_with = "unix_seconds")]
     pub(crate) to: Option<u64>,
     /// The `next` value of the previous page.
     pub(crate) after: Option<String>,
@@ -217,11 +218,49 @@ pub(crate) struct OrderFilter {
     pub(crate) limit: Option<usize>,
 }
 
+/// Parses a time filter. Milliseconds are refused, because they would silently match all or nothing.
+fn unix_seconds<'de, D: Deserializer<'de>>(input: D) -> Result<Option<u64>, D::Error> {
+    const SECONDS_MAX: u64 = 99_999_999_999;
+    match <String as Deserialize>::deserialize(input)?.parse::<u64>() {
+        Ok(seconds @ ..=SECONDS_MAX) => Ok(Some(seconds)),
+        Ok(_) => Err(Error::custom("expected Unix seconds, not milliseconds: divide by 1000")),
+        Err(_) => {
+            Err(Error::custom("expected Unix seconds, such as 1798416000 for 2026-12-28 UTC"))
+        }
+    }
+}
+
+/// Refuses an explicit null: JavaScript serialises NaN as null, which must not mean "everything".
+fn non_null_amount<'de, D: Deserializer<'de>>(input: D) -> Result<Option<u64>, D::Error> {
+    let detail = "`amount_minor` cannot be null: send an integer, or omit it for the full amount";
+    <Option<u64> as Deserialize>::deserialize(input)?.map(Some).ok_or_else(|| Error::custom(detail))
+}
+
+/// A request to refund all or part of an order.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct NewOrderRefund {
+    /// The amount, in minor units. Defaults to everything not yet refunded.
+    #[serde(default, deserialize_with = "non_null_amount")]
+    #[schema(nullable = false)]
+    pub(crate) amount_minor: Option<u64>,
+    /// One line that both parties see, such as `requested_by_customer`.
+    pub(crate) reason: Option<String>,
+    /// Up to 20 keys and values, which the payer never sees.
+    #[serde(default)]
+    pub(crate) metadata: BTreeMap<String, String>,
+    /// Hex-encoded records by which the payee's phone returns offline funds to the account first.
+    #[serde(default)]
+    pub(crate) entries: Vec<String>,
+}
+
 /// A request to capture an authorized order.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct CaptureOrder {
     /// The amount to take, in minor units. Defaults to all. The rest returns to the payer.
+    #[serde(default, deserialize_with = "non_null_amount")]
+    #[schema(nullable = false)]
     pub(crate) amount_minor: Option<u64>,
 }
 

@@ -42,10 +42,24 @@ pub(crate) enum TillStatus {
     Archived,
 }
 
-/// All tills of an account, active ones first.
+/// Pagination for tills.
+#[derive(Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct TillQuery {
+    /// Defaults to your first account.
+    pub(crate) account: Option<String>,
+    /// The `next` value of the previous page.
+    pub(crate) after: Option<String>,
+    /// The page size, from 1 to 200. By default, all tills are returned.
+    pub(crate) limit: Option<usize>,
+}
+
+/// A page of an account's tills, active ones first.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct Tills {
     pub(crate) tills: Vec<Till>,
+    /// Pass it as `after` for the next page. Null on the last page.
+    pub(crate) next: Option<String>,
 }
 
 /// Creates a named till.

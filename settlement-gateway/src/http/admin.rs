@@ -107,11 +107,9 @@ pub(crate) fn router(shared: Arc<Service>) -> Router {
         .merge(backoffice::routes())
         .merge(super::explorer::routes())
         .merge(event_stream::routes(&shared, event_stream::ListenerKind::Admin))
-        .fallback(|| async {
-            Problem::not_found("no such resource: docs/reference/routes.md lists them")
-        })
+        .fallback(|| async { Problem::not_found("no such resource: /docs lists them") })
         .method_not_allowed_fallback(|| async {
-            let detail = "method not allowed for this resource: see docs/reference/routes.md";
+            let detail = "method not allowed for this resource: see /docs";
             Problem::new(StatusCode::METHOD_NOT_ALLOWED, detail)
         })
         .layer(middleware::from_fn(guard::challenge))

@@ -23,7 +23,7 @@ use crate::service::auth::passkeys::Passkeys;
 use crate::service::error::Problem;
 use axum::extract::ws::WebSocketUpgrade;
 use axum::extract::{DefaultBodyLimit, Request, State};
-use axum::http::{HeaderName, HeaderValue, Method, StatusCode, header};
+use axum::http::{HeaderName, HeaderValue, Method, StatusCode, Uri, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
@@ -149,9 +149,15 @@ pub(crate) fn router(public: Arc<PublicListener>) -> Router {
         .merge(checkout::pages())
         .merge(super::event_stream::routes(&public.app, super::event_stream::ListenerKind::Public))
         .merge(customer_api::router(&public))
-        .fallback(|| async { Problem::not_found("page not found: go to the home page") })
+        .fallback(|uri: Uri| async move {
+            Problem::not_found(if uri.path().starts_with("/v1/") {
+                "no such resource: /docs/ lists them"
+            } else {
+                "page not found: go to the home page"
+            })
+        })
         .method_not_allowed_fallback(|| async {
-            let detail = "method not allowed for this resource: see docs/reference/customer-api.md";
+            let detail = "method not allowed for this resource: see /docs/";
             Problem::new(StatusCode::METHOD_NOT_ALLOWED, detail)
         })
         .layer(middleware::from_fn_with_state(Arc::clone(&public), serve))

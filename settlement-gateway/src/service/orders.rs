@@ -12,7 +12,9 @@ mod refunds;
 pub(crate) mod tills;
 
 use crate::base::payment_id::PaymentId;
-use crate::dto::orders::{CaptureOrder, Failure, OrderResponse, OrderStatus, PaymentError};
+use crate::dto::orders::{
+    CaptureMethod, CaptureOrder, Failure, OrderResponse, OrderStatus, PaymentError,
+};
 use crate::service::Service;
 use crate::service::command::{self, act, change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
@@ -74,7 +76,7 @@ async fn show_to_staff(call: command::Call) -> Result<OrderResponse, Problem> {
     Ok(render(&call.app, &find(&call.app, &call.at).await?))
 }
 
-/// Captures once. Repeating the request with the same amount returns the order.
+/// Captures once. Repeating a manual capture with the same amount returns the order.
 async fn capture(
     Call { app, by: me, at: id, .. }: Call,
     body: CaptureOrder,
@@ -91,7 +93,10 @@ async fn capture(
         }
         let pot = match (state.status, state.escrow()) {
             (OrderStatus::Authorized, Some(pot)) => pot,
-            (OrderStatus::Paid, _) if state.captured_minor == minor => {
+            (OrderStatus::Paid, _)
+                if state.capture_method == CaptureMethod::Manual
+                    && state.captured_minor == minor =>
+            {
                 return Ok(render(&app, &order));
             }
             (status, _) => {

@@ -49,12 +49,7 @@ impl Order {
     }
 
     pub fn capture(&self, minor: Option<u64>) -> String {
-        outcome(
-            self.shop.post(
-                &format!("/v1/orders/{}/capture", self.id),
-                &json!({ "amount_minor": minor }),
-            ),
-        )
+        outcome(self.shop.post(&format!("/v1/orders/{}/capture", self.id), &amount(minor)))
     }
 
     pub fn cancel(&self) -> String {
@@ -62,16 +57,16 @@ impl Order {
     }
 
     pub fn refund(&self, key: &str, minor: Option<u64>) -> String {
-        outcome(self.shop.move_by(
-            key,
-            &format!("/v1/orders/{}/refunds", self.id),
-            &json!({ "amount_minor": minor }),
-        ))
+        outcome(self.shop.move_by(key, &format!("/v1/orders/{}/refunds", self.id), &amount(minor)))
     }
 
     pub fn events(&self) -> Vec<String> {
         events(&self.shop, &self.id)
     }
+}
+
+fn amount(minor: Option<u64>) -> Value {
+    minor.map_or_else(|| json!({}), |it| json!({ "amount_minor": it }))
 }
 
 /// Returns the error code, or else the status.
@@ -293,6 +288,53 @@ async fn invalid_orders_name_their_fault() {
         let order = Order::with(&shop.api, json!({ "payment_methods": ["qr"] }));
         assert_eq!(order.pay(&asha.api), "payment-method");
         assert_eq!(order.pay_with(&asha.api, "k", &json!({ "payment_method": "qr" })).1["payment_method"], "qr");
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn null_amounts_and_captures_of_automatic_orders_are_refused() {
+    at_bank(|bank| {
+        let [shop, asha] = bank.wallets(["Shop", "Asha"]);
+        let [held, paid] = ["manual", "automatic"].map(|it| Order::new(&shop.api, it));
+        for (order, action) in [(&held, "capture"), (&paid, "refunds")] {
+            let (status, path) =
+                (order.pay(&asha.api), format!("/v1/orders/{}/{action}", order.id));
+            let (_, refused) = shop.api.move_by(action, &path, &json!({ "amount_minor": null }));
+            assert!(text(&refused["detail"]).contains("cannot be null"), "{refused}");
+            assert_eq!(order.status(), status);
+        }
+        assert_eq!([held.capture(None), paid.capture(None)], ["paid", "order-paid"]);
+        assert_eq!([held.refund("a", None), paid.refund("b", None)], ["succeeded"; 2]);
+        assert_eq!([held.capture(None), paid.capture(None)], ["refunded", "order-paid"]);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lists_take_times_event_types_and_pages() {
+    at_bank(|bank| {
+        let [shop] = bank.wallets(["Shop"]).map(|it| it.api);
+        Order::new(&shop, "automatic").cancel();
+        for query in ["from=1798416000000", "to=2026-12-28"] {
+            let (_, refused) = shop.get(&format!("/v1/orders?{query}"));
+            assert!(text(&refused["detail"]).contains("Unix seconds"), "{refused}");
+        }
+        for (kind, count) in [("order", 2), ("order.cancelled", 1), ("refund", 0)] {
+            let page = shop.read(&format!("/v1/events?type={kind}"));
+            assert_eq!(page["events"].as_array().unwrap().len(), count);
+        }
+        assert_eq!(outcome(shop.get("/v1/events?type=orders")), "event-type");
+
+        for name in ["Back", "Front"] {
+            shop.move_by(name, "/v1/tills", &json!({ "name": name }));
+        }
+        let first = shop.read("/v1/tills?limit=1");
+        let rest = shop.read(&format!("/v1/tills?after={}", text(&first["next"])));
+        let paged = [&first, &rest].map(|it| it["tills"].as_array().unwrap().clone()).concat();
+        assert_eq!(shop.read("/v1/tills"), json!({ "tills": paged, "next": null }));
+        assert_eq!(outcome(shop.get("/v1/tills?limit=0")), "limit");
+        assert_eq!(outcome(shop.get("/v1/tills?after=x")), "cursor");
     })
     .await;
 }

@@ -1,11 +1,12 @@
 //! Banks that earlier releases stored. Every kind of hold still pays, from the bank's directory and from its backup,
-//! and the state of journal format 3 stays in force.
+//! and the state of journal formats 3 and 4 stays in force.
 
 use crate::client::Api;
 use crate::command_line::{command, json};
 use crate::desk::{agree, deed, member};
 use crate::events::text;
 use crate::gateway::{DAY, Running, advance, audited, balance, keep_in_directory};
+use crate::orders::Order;
 use crate::payapp::App;
 use hundi_gateway::base::clock::Clock;
 use hundi_gateway::config::BackOffice;
@@ -197,6 +198,39 @@ async fn a_stored_bank_keeps_its_format_3_state() {
         let cancelled = &asha.read("/v1/vouchers")["sheets"][0];
         assert_eq!(cancelled["state"], "stopped");
         assert_eq!(cancelled["returned_minor"], 0, "it stays funded for offline shops");
+        audited(bank);
+    });
+    checked.await;
+    gateway.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "quick: needs xz"]
+async fn a_stored_bank_keeps_its_format_4_state() {
+    const STORED_AT: i64 = 1_798_458_960;
+    let unpacked = extract(&format_1().with_file_name("2026-12-28-format-4").join("orders.tar.xz"));
+    let (gateway, people) = start_at(STORED_AT, &unpacked.path().join("bank")).await;
+    let checked = gateway.with(move |bank| {
+        let [asha, shop] = ["98765 43210", "98765 43211"].map(|phone| {
+            let login = json!({ "phone": phone, "password": "correct horse battery staple" });
+            people.with_token(text(&people.ok("/v1/logins", &login)["token"]))
+        });
+        let order = |reference: &str| {
+            let found = &shop.read(&format!("/v1/orders?reference={reference}"))["orders"][0];
+            assert_eq!(found["metadata"]["cart"], "9");
+            Order { shop: shop.clone(), id: text(&found["id"]).to_owned() }
+        };
+        assert_eq!(order("open").pay(&asha), "paid");
+        assert_eq!(order("cancelled").pay(&asha), "order-cancelled");
+        assert_eq!(order("authorized").capture(Some(600)), "paid");
+        assert_eq!(order("refunded").read()["refunded_minor"], 300);
+        assert_eq!(order("refunded").refund("rest", None), "succeeded");
+        let checkout = people.read(&format!("/v1/checkout/{}", order("offline").id));
+        assert!(text(&checkout["wallet_url"]).contains("&pay="), "it has an offline request");
+        let till = &shop.read("/v1/settlements/today")["tills"][0];
+        assert_eq!((&till["name"], &till["net_minor"]), (&json!("Front"), &json!(1_600)));
+        let links = &shop.read("/v1/payment-links")["payment_links"];
+        assert_eq!([&links[0]["status"], &links[1]["status"]], ["inactive", "active"]);
         audited(bank);
     });
     checked.await;

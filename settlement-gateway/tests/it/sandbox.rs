@@ -111,6 +111,8 @@ fn test_payers_produce_their_outcomes_with_the_printed_key() {
     let mut command = Command::new(env!("CARGO_BIN_EXE_hundi-gateway"));
     command
         .args(["--json", "sandbox", "--public", "127.0.0.1:0", "--compat", "payapp"])
+        .arg("--dir")
+        .arg(temporary.path().join("ignored"))
         .env("TMPDIR", temporary.path());
     let mut sandbox =
         Sandbox(command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap());
@@ -124,6 +126,9 @@ fn test_payers_produce_their_outcomes_with_the_printed_key() {
     let ready = BufReader::new(sandbox.0.stdout.take().unwrap()).lines().next().unwrap().unwrap();
     let ready: Value = serde_json::from_str(&ready).unwrap();
     assert_eq!(ready["api_key"], API_KEY);
+    assert!(printed.iter().any(|it| it.contains("ignores --dir")));
+    assert!(!temporary.path().join("ignored").exists());
+    assert!(printed.iter().any(|it| it.contains("insufficient_funds")));
     assert!(printed.contains(&format!("   export HUNDI_KEY={API_KEY}")));
 
     let shop = Api::new(text(&ready["url"]).to_owned(), API_KEY.to_owned());
@@ -173,6 +178,11 @@ async fn a_real_gateway_has_docs_but_no_sandbox_routes() {
                 assert!(!listener.download(path).is_empty(), "{path}");
             }
             assert_eq!(listener.get("/docs/missing.js").0, 404);
+            assert!(text(&listener.get("/v1/nothing").1["detail"]).contains("/docs"));
+            assert!(
+                text(&listener.post("/v1/openapi.json", &json!({})).1["detail"]).contains("/docs")
+            );
+            assert!(text(&listener.get("/v1/events").1["detail"]).contains("API key"));
         }
     });
     checked.await;

@@ -52,8 +52,8 @@ curl $HUNDI_URL/v1/orders -H "Authorization: Bearer $HUNDI_KEY" \
 pub(super) fn instructions(first_request: &str, docs_url: &str) -> String {
     format!(
         "Take a payment by API, with the key of shopkeeper's General Store:\n{first_request}\n\
-         Open the order's checkout_url, and pay as a test payer at demo.com:\n\
-         success, empty (insufficient funds), refused, or review (held by the bank).\n\
+         Open the order's checkout_url, and pay as a test payer:\n\
+         success, insufficient_funds, refused, or review (held by the bank).\n\
          Try every request at {docs_url}"
     )
     .replace('\n', "\n   ")

@@ -25,7 +25,7 @@ pub(crate) async fn authenticate_bearer(
     if token.is_some_and(|token| token == app.admission.token) {
         return Ok((Principal::Operator, None));
     }
-    let detail = "missing or invalid token: use the running gateway's DIR/api.token, or log in again to the back office";
+    let detail = "missing or invalid token: use an API key or the running gateway's DIR/api.token, or log in again to the back office";
     let unknown = || Problem::unauthorised(detail);
     let (member, ends) =
         find_staff_session(app, token.ok_or_else(unknown)?).await?.ok_or_else(unknown)?;

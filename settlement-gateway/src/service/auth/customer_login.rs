@@ -74,7 +74,8 @@ pub(crate) async fn authenticate_token(
     app: &Service,
     token: Option<&str>,
 ) -> Result<CurrentCustomer, Problem> {
-    let unknown = || Problem::unauthorised("log in again").with_code("no-login");
+    const ADVICE: &str = "log in again, or send an API key as `Authorization: Bearer KEY`";
+    let unknown = || Problem::unauthorised(ADVICE).with_code("no-login");
     let token = token.ok_or_else(unknown)?;
     let is_owner = token.starts_with(OWNER_PREFIX);
     let of_key = token.starts_with(api_keys::PREFIX).then(|| token.to_owned());

@@ -21,6 +21,7 @@ use crate::storage::journal::{JournalStore, StoreError};
 use cursor::{Cursor, StartPosition};
 use hundi_journal::account::CustomerId;
 use hundi_journal::past::Topic;
+use hundi_node::pasted::quoted;
 use journal_events::JournalSnapshot;
 use serde::Deserialize;
 use std::sync::Arc;
@@ -70,6 +71,16 @@ pub(crate) fn matches_type(kind: &str, named: &str) -> bool {
     kind == named || kind.split('.').next() == Some(named)
 }
 
+/// Checks that `named` is an event type or a prefix.
+pub(super) fn validate_type(named: &str) -> Result<(), Problem> {
+    if TYPES.iter().any(|kind| matches_type(kind, named)) {
+        return Ok(());
+    }
+    let detail =
+        format!("unknown event type {}: see docs/reference/integrations.md", quoted(named));
+    Err(Problem::input(detail).with_code("event-type"))
+}
+
 /// The event feed's in-memory state: its latest known position and the live subscribers.
 #[derive(Debug, Default)]
 pub(crate) struct Feed {
@@ -88,6 +99,9 @@ pub(crate) struct EventQuery {
     pub(crate) after: Option<String>,
     /// Return only events about this payment, payment request, device or account.
     pub(crate) id: Option<String>,
+    /// Return only events of this type, such as `order.paid`, or with this prefix, such as `order`.
+    #[serde(rename = "type")]
+    kind: Option<String>,
     /// Include each event's ledger postings. Not available to customers.
     #[serde(default)]
     pub(crate) postings: bool,
@@ -100,6 +114,7 @@ pub(crate) struct EventQuery {
 pub(crate) struct EventFilter {
     pub(crate) scope: AccountScope,
     id: Option<String>,
+    kind: Option<String>,
     postings: bool,
 }
 
@@ -117,7 +132,9 @@ impl EventFilter {
     /// Returns the event if it matches the filter, without the accounts and postings that the
     /// reader should not see.
     fn apply(&self, mut event: Event) -> Option<Event> {
-        if self.id.as_ref().is_some_and(|id| *id != event.id) && event.kind != RESTORED {
+        let is_match = self.id.as_ref().is_none_or(|id| *id == event.id)
+            && self.kind.as_ref().is_none_or(|kind| matches_type(&event.kind, kind));
+        if !is_match && event.kind != RESTORED {
             return None;
         }
         if !self.postings {
@@ -140,9 +157,13 @@ impl EventQuery {
                 "postings are only available to the bank: omit `postings`",
             ));
         }
+        self.kind.as_deref().map_or(Ok(()), validate_type)?;
         let id = self.id.as_ref().map(|it| it.trim().to_ascii_lowercase());
         let after = self.after.as_deref().unwrap_or("0").parse()?;
-        Ok((EventFilter { scope: whose, id, postings: self.postings }, after))
+        Ok((
+            EventFilter { scope: whose, id, kind: self.kind.clone(), postings: self.postings },
+            after,
+        ))
     }
 }
 

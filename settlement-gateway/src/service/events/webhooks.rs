@@ -14,7 +14,7 @@ use crate::storage::db::integrations::{self, StoredWebhook, WEBHOOKS};
 use crate::storage::db::revocations::Credential;
 use data_encoding::BASE64;
 use hundi_journal::account::CustomerId;
-use hundi_node::pasted::{pasted, quoted};
+use hundi_node::pasted::pasted;
 
 /// Returns the webhook endpoints, all of which require `role`.
 pub(crate) fn commands<By: Caller>(role: By::Role) -> Vec<Command<By>> {
@@ -22,6 +22,7 @@ pub(crate) fn commands<By: Caller>(role: By::Role) -> Vec<Command<By>> {
         read("/v1/webhooks", "List webhooks", list).requires_role(role),
         change(role, "/v1/webhooks", "Create a webhook", add)
             .idempotent(IdempotencyScope::Creation),
+        read("/v1/webhooks/{id}", "Get a webhook", show).requires_role(role),
         change(role, "/v1/webhooks/{id}/replay", "Resume a webhook or replay its events", replay),
         act(role, "/v1/webhooks/{id}/remove", "Remove a webhook", remove),
     ]
@@ -46,6 +47,10 @@ async fn list<By: Caller>(Call { app, by, .. }: Call<By>) -> Result<Webhooks, Pr
     list_for_owner(&app, caller_key(&by)).await
 }
 
+async fn show<By: Caller>(Call { app, by, at, .. }: Call<By>) -> Result<Webhook, Problem> {
+    Ok(without_secret(find_webhook(&app, &caller_key(&by), &at).await?.1))
+}
+
 async fn add<By: Caller>(
     Call { app, by, .. }: Call<By>,
     body: AddWebhook,
@@ -54,15 +59,7 @@ async fn add<By: Caller>(
     let (who, id, url) = (caller_key(&by), CustomerId(random()?), pasted(&body.url).to_owned());
     let refused = |why| Problem::input(why).with_code("url");
     webhook_client::validate_url(&url, app.outbound.networks(&who)).map_err(refused)?;
-    if let Some(odd) =
-        body.types.iter().find(|it| !feed::TYPES.iter().any(|kind| feed::matches_type(kind, it)))
-    {
-        return Err(Problem::input(format!(
-            "unknown event type {}: see docs/reference/integrations.md",
-            quoted(odd)
-        ))
-        .with_code("event-type"));
-    }
+    body.types.iter().try_for_each(|it| feed::validate_type(it))?;
     let account = match (by.customer(), &body.account) {
         (Some(me), account) => Some(me.account(account.as_deref())?.0),
         (None, Some(account)) => Some(manage::find(&app, account).await?.0),

@@ -2,7 +2,7 @@
 
 use super::{find_own, offline};
 use crate::base::payment_id::PaymentId;
-use crate::dto::orders::OrderStatus;
+use crate::dto::orders::{NewOrderRefund, OrderStatus};
 use crate::dto::refunds::{NewRefund, Refund, Refunds};
 use crate::service::command::{change, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
@@ -17,14 +17,16 @@ use hundi_node::api::described::describe_operation;
 pub(super) fn commands() -> Vec<Command> {
     vec![
         change(Authenticated, "/v1/orders/{id}/refunds", "Refund an order", create)
-            .optional_body(describe_operation::<OptionalBody<NewRefund>, Body<Refund>>)
+            .optional_body(describe_operation::<OptionalBody<NewOrderRefund>, Body<Refund>>)
             .idempotent(IdempotencyScope::Refund)
             .payment_attempt(),
         read("/v1/orders/{id}/refunds", "List an order's refunds", list),
     ]
 }
 
-async fn create(call: Call, body: NewRefund) -> Result<Refund, Problem> {
+async fn create(call: Call, body: NewOrderRefund) -> Result<Refund, Problem> {
+    let NewOrderRefund { amount_minor, reason, metadata, entries } = body;
+    let body = NewRefund { amount_minor, reason, metadata, entries };
     let (key, Call { app, by: me, at: id, .. }) = (call.reference_or(None)?, call);
     let state = find_own(&app, &me, &id).await?.state;
     if state.status != OrderStatus::Paid {

@@ -1,9 +1,7 @@
 //! A shop's tills: those that it names, and its phones. Their totals are in `reports::settlements`.
 
 use crate::base::payment_id::PaymentId;
-use crate::dto::settlements::{
-    AccountQuery, NewTill, Till, TillKind, TillStatus, TillUpdate, Tills,
-};
+use crate::dto::settlements::{NewTill, Till, TillKind, TillQuery, TillStatus, TillUpdate, Tills};
 use crate::service::command::{change, find, read};
 use crate::service::current_customer::AccessLevel::Authenticated;
 use crate::service::current_customer::{Call, Command, Customer};
@@ -116,8 +114,20 @@ pub(crate) fn no_till() -> Problem {
         .with_code("no-till")
 }
 
-async fn list(Call { app, by: me, .. }: Call, query: AccountQuery) -> Result<Tills, Problem> {
-    Ok(Tills { tills: load(&app, me.account(query.account.as_deref())?.0).await? })
+async fn list(Call { app, by: me, .. }: Call, query: TillQuery) -> Result<Tills, Problem> {
+    if query.limit.is_some_and(|it| !(1..=TILLS_MAX).contains(&it)) {
+        let detail = format!("`limit` must be from 1 to {TILLS_MAX}: omit it to list all tills");
+        return Err(Problem::input(detail).with_code("limit"));
+    }
+    let mut rest = load(&app, me.account(query.account.as_deref())?.0).await?.into_iter();
+    // The search consumes the earlier pages.
+    if query.after.is_some_and(|after| !rest.any(|it| it.id == after)) {
+        let detail = "unknown cursor: pass the previous page's `next` as `after`";
+        return Err(Problem::input(detail).with_code("cursor"));
+    }
+    let tills: Vec<_> = rest.by_ref().take(query.limit.unwrap_or(usize::MAX)).collect();
+    let next = rest.next().and(tills.last()).map(|it| it.id.clone());
+    Ok(Tills { tills, next })
 }
 
 async fn show(Call { app, by: me, at: id, .. }: Call) -> Result<Till, Problem> {

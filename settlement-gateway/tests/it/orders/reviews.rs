@@ -38,7 +38,8 @@ async fn a_failed_attempt_leaves_the_order_payable() {
             withdraw(&ravi.api, &payment);
             assert_eq!(bank.staff.read("/v1/reviews")["reviews"], json!([]));
             assert_eq!(order.status(), if method == "manual" { "authorized" } else { "paid" });
-            assert_eq!((&*order.capture(None), failure()), ("paid", json!(null)));
+            let captured = if method == "manual" { "paid" } else { "order-paid" };
+            assert_eq!((&*order.capture(None), failure()), (captured, json!(null)));
             assert_eq!(order.events()[1..7], ["payment_failed", "processing"].repeat(3));
 
             let [cancelled, forgotten] = [0; 2].map(|_| Order::new(&shop.api, method));

@@ -107,6 +107,10 @@ async fn identical_webhooks_are_one_until_it_is_removed() {
         let same = key.ok("/v1/webhooks", &json!({ "url": url, "types": ["refund", "payment"] }));
         assert_eq!((&same["id"], same.get("secret")), (&all[0]["id"], None));
         assert_ne!(shop.ok("/v1/webhooks", &json!({ "url": url }))["id"], same["id"]);
+        let path = format!("/v1/webhooks/{}", text(&same["id"]));
+        let shown = shop.read(&path);
+        assert_eq!((&shown["id"], shown.get("secret")), (&same["id"], None));
+        assert_eq!(shown["status"], same["status"]);
         let removed = shop.ok(&format!("/v1/webhooks/{}/remove", text(&same["id"])), &json!({}));
         assert_eq!(removed["status"], "removed");
         assert_ne!(create()["id"], same["id"]);
