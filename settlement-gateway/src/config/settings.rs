@@ -1,7 +1,7 @@
 //! Settings: definitions, defaults and validation.
 //!
 //! Precedence, lowest first: the data directory's `gateway.toml`, the `--config` file, environment
-//! variables, flags. Every source yields strings, so each row of [`KEYS`] needs only one parser.
+//! variables, flags. Every source yields strings, so each row of [`keys`] needs only one parser.
 //! All invalid values are reported together.
 
 mod aliases;
@@ -53,8 +53,8 @@ pub struct Key {
     set: fn(&mut Settings, &str) -> Option<()>,
 }
 
-/// All supported settings.
-pub const KEYS: [Key; 46] = [
+/// Most settings; [`keys`] has all. The length is part of this public type, so it must not change.
+pub const KEYS: [Key; 44] = [
     Key {
         name: "profile",
         allowed: "bank, or demo for a bank whose secrets are in files",
@@ -285,20 +285,6 @@ pub const KEYS: [Key; 46] = [
         },
     },
     Key {
-        name: "customer_webhook_networks",
-        allowed: "none, or networks as in 10.1.0.0/16",
-        set: |it, text| {
-            parse_list(text, parse_network).map(|value| it.webhooks.customer_networks = value)
-        },
-    },
-    Key {
-        name: "webhook_ca_file",
-        allowed: "none, or the path of a PEM file",
-        set: |it, text| {
-            (!text.is_empty()).then(|| it.webhooks.ca_file = (text != "none").then(|| text.into()))
-        },
-    },
-    Key {
         name: "mdns",
         allowed: "true or false",
         set: |it, text| text.parse().ok().map(|value| it.mdns = value),
@@ -386,6 +372,28 @@ pub const KEYS: [Key; 46] = [
         },
     },
 ];
+
+const MORE_KEYS: &[Key] = &[
+    Key {
+        name: "customer_webhook_networks",
+        allowed: "none, or networks as in 10.1.0.0/16",
+        set: |it, text| {
+            parse_list(text, parse_network).map(|value| it.webhooks.customer_networks = value)
+        },
+    },
+    Key {
+        name: "webhook_ca_file",
+        allowed: "none, or the path of a PEM file",
+        set: |it, text| {
+            (!text.is_empty()).then(|| it.webhooks.ca_file = (text != "none").then(|| text.into()))
+        },
+    },
+];
+
+/// Returns all supported settings.
+pub fn keys() -> Vec<Key> {
+    [&KEYS[..], MORE_KEYS].concat()
+}
 
 /// Valid values of `traces` in a build without OpenTelemetry.
 const WITHOUT_TRACES: &str = "off, unless the program is built with --features otel";
@@ -561,7 +569,10 @@ impl Settings {
                     WITHOUT_TRACES.to_owned()
                 }
                 Some(_) => continue,
-                None => format!("one of the keys {}", KEYS.map(|key| key.name).join(", ")),
+                None => format!(
+                    "one of the keys {}",
+                    Vec::from_iter(keys().iter().map(|key| key.name)).join(", ")
+                ),
             };
             wrong.push(InvalidSetting { given: setting.clone(), allowed });
         }

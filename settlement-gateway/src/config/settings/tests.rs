@@ -14,13 +14,13 @@ fn example() -> PathBuf {
 fn the_example_names_every_key_with_what_holds_without_it() {
     let lines = from_file(&example()).unwrap();
     let mut named: Vec<&str> = lines.iter().map(|line| line.key.as_str()).collect();
-    let mut keys = KEYS.map(|key| key.name);
+    let mut keys = Vec::from_iter(keys().iter().map(|key| key.name));
     named.sort_unstable();
     keys.sort_unstable();
     assert_eq!(named, keys);
     // Check that every setter has an effect. One that did nothing would pass the comparison
     // with the defaults below.
-    for key in KEYS {
+    for key in super::keys() {
         let other = match key.name {
             "listen" | "api" | "monitoring" | "public" | "reach" | "peers" => "127.0.0.1:9",
             "webhook_networks" | "customer_webhook_networks" => "10.1.0.0/16, 10.2.0.1",
@@ -50,7 +50,7 @@ fn the_example_names_every_key_with_what_holds_without_it() {
 #[test]
 fn the_example_says_what_is_allowed() {
     let text = std::fs::read_to_string(example()).unwrap();
-    for key in KEYS {
+    for key in super::keys() {
         let at = text.find(&format!("\n{} = ", key.name)).unwrap();
         assert!(text[..at].ends_with(&format!("Allowed: {}.", key.allowed)), "{}", key.name);
     }
