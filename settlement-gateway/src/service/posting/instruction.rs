@@ -235,6 +235,12 @@ impl Instruction {
         }
     }
 
+    /// Captures all or part of an order's payment.
+    pub(crate) fn order_capture(terms: &HoldTerms, amount: Amount, actor: Actor) -> Self {
+        let capture = HoldInput::Capture { pot: terms.pot(), amount: Some(amount), actor };
+        Self { input: Input::Hold(capture), ..Self::capture(terms, actor, None) }
+    }
+
     /// Completes an order's payment that passed its checks when its hold was opened.
     pub(crate) fn automatic_capture(pot: EscrowId) -> Self {
         Self::unchecked(

@@ -19,7 +19,7 @@ use crate::storage::db::orders::{self, Id, Order, Payment, Source, State};
 use crate::storage::db::payment_links::DEACTIVATED;
 use hundi_journal::account::CustomerId;
 use hundi_journal::bank::HandleError;
-use hundi_journal::hold::{Actor, Ending, Hold, HoldError, HoldInput, HoldTerms};
+use hundi_journal::hold::{Actor, Ending, Hold, HoldError, HoldTerms};
 use hundi_journal::input::{Input, OperationKind};
 use hundi_journal::operation::OperateError;
 use hundi_ledger::money::Amount;
@@ -60,9 +60,9 @@ impl Funding {
         instruction.unused_record = Some(funded.record_id());
         instruction.records.push(note(&funded));
         if review.is_none() && funded.capture_method == CaptureMethod::Automatic {
-            let capture = HoldInput::Capture { pot: terms.pot(), amount: None, actor: Actor::Bank };
+            let capture = Instruction::automatic_capture(terms.pot()).input;
             let paid = captured(funded.next(0), funded.amount_minor);
-            instruction.records.extend([Input::Hold(capture), note(&paid)]);
+            instruction.records.extend([capture, note(&paid)]);
         }
     }
 }
@@ -176,9 +176,7 @@ pub(crate) async fn capture(
     amount: Amount,
     actor: Actor,
 ) -> Result<bool, Problem> {
-    let input =
-        Input::Hold(HoldInput::Capture { pot: hold.terms.pot(), amount: Some(amount), actor });
-    let mut instruction = Instruction { input, ..Instruction::capture(&hold.terms, actor, None) };
+    let mut instruction = Instruction::order_capture(&hold.terms, amount, actor);
     if state.status == OrderStatus::Authorized {
         // The merchant may have delivered, so the payer cannot back out by pausing their account.
         instruction.pause = PauseCheck::ByBank(hold.terms.owner);

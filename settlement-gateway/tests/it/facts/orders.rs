@@ -94,6 +94,8 @@ fn a_partly_recovered_payment_completes_or_stays_in_escrow() {
     for (lost, status, received) in
         [(2, "paid", 1_000), (3, "paid", 1_000), (4, "open", 0), (6, "open", 0)]
     {
+        // The previous round rotated the file, and a rebuild would read that copy too.
+        drop(fs::remove_file(site.path("operations.1")));
         fs::write(site.path("operations"), lines[..records[records.len() - lost]].concat())
             .unwrap();
         site.restore_backup();
