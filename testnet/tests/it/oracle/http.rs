@@ -128,13 +128,16 @@ impl Client {
         let mut may_log_in = request.customer;
         loop {
             let (status, bytes) = self.send_once(gateway, request)?;
+            let is_running = |it: Value| it["code"] == "in-progress";
+            let is_busy = matches!(status, 429 | 503)
+                || status == 409 && serde_json::from_slice(&bytes).is_ok_and(is_running);
             if status == 401
                 && let Some(customer) = may_log_in.take()
             {
                 let login = Request::staff("/api/auth/login", credentials(customer));
                 let mut token = self.logins[customer].lock().unwrap();
                 *token = text(&self.ok(gateway, &login)?["access_token"]);
-            } else if matches!(status, 429 | 503) && Instant::now() < deadline {
+            } else if is_busy && Instant::now() < deadline {
                 is_resent = true;
                 std::thread::sleep(Duration::from_millis(50));
             } else {
