@@ -35,6 +35,8 @@ pub(crate) struct KeyedRequest {
     pub(crate) fingerprint: [u8; 16],
     /// The account whose erasure deletes the response.
     pub(crate) account: Option<[u8; 16]>,
+/// Whether the work may run twice, so that a retry need not wait for a crashed attempt.
+pub(crate) is_repeatable: bool,
 }
 
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
@@ -83,7 +85,7 @@ async fn run(app: &Service, request: KeyedRequest, work: Work) -> Result<Vec<u8>
 /// Returns a finished attempt, or starts one that no other request holds.
 async fn claim(
     app: &Service,
-    KeyedRequest { id, fingerprint, account }: KeyedRequest,
+    KeyedRequest { id, fingerprint, account, is_repeatable }: KeyedRequest,
 ) -> Result<Attempt, Problem> {
     let (salt, sealing_key) = (random()?, app.sealing.0);
     for _ in 0..WAITS.0 {
@@ -99,7 +101,7 @@ async fn claim(
                 Some(old)
                     if old.response.is_none()
                         && old.fingerprint == fingerprint
-                        && old.started_at.abs_diff(now) > ABANDONED_SECONDS =>
+                        && (is_repeatable || old.started_at.abs_diff(now) > ABANDONED_SECONDS) =>
                 {
                     db.change(&[purge.insert_stmt()?])?;
                     ATTEMPTS.swap(db, &id, &old, &new)

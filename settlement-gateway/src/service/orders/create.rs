@@ -24,7 +24,7 @@ use std::collections::BTreeSet;
 
 pub(super) fn command() -> Command {
     change(Authenticated, "/v1/orders", "Create an order", create_own)
-        .idempotent(IdempotencyScope::Creation)
+        .idempotent(IdempotencyScope::Creation).repeatable()
 }
 
 const LIFETIME_SECONDS: u64 = 3_600;
