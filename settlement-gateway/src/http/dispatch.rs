@@ -103,7 +103,12 @@ async fn run_creation(
     let Some(keyed) = keyed else { return command.execute(call, input).await };
     let (app, account) = (Arc::clone(&call.app), call.by.accounts.first().map(|(it, _)| it.0));
     let work = command.execute(Call { number: Some(keyed.id), ..call }, input);
-    replay::once(app, KeyedRequest { account, is_repeatable: command.is_repeatable, ..keyed }, Box::pin(work)).await
+    replay::once(
+        app,
+        KeyedRequest { account, is_repeatable: command.is_repeatable, ..keyed },
+        Box::pin(work),
+    )
+    .await
 }
 
 /// Reads the input, and identifies the request if it is a write with an idempotency key.

@@ -97,8 +97,8 @@ pub(crate) struct Command<By: Caller = Principal> {
     pub(crate) idempotency: Option<IdempotencyScope>,
     /// Whether this is a customer's payment attempt. Declines are recorded for support staff.
     pub(crate) is_payment: bool,
-/// Whether the handler itself deduplicates creations by their key.
-pub(crate) is_repeatable: bool,
+    /// Whether the handler itself deduplicates creations by their key.
+    pub(crate) is_repeatable: bool,
     /// Detects a response body that means "still pending", which is sent as 202 Accepted.
     pub(crate) is_pending: Option<fn(&[u8]) -> bool>,
     /// Whether staff call this write endpoint directly, outside the change request (audit and
@@ -257,7 +257,8 @@ impl<By: Caller> Command<By> {
             role: By::READER,
             is_change: false,
             idempotency: None,
-            is_payment: false, is_repeatable: false,
+            is_payment: false,
+            is_repeatable: false,
             is_pending: None,
             approval_policy: None,
             is_direct: false,
@@ -310,9 +311,11 @@ impl<By: Caller> Command<By> {
 
 impl Command<CurrentCustomer> {
     /// Marks a creation whose handler deduplicates by key.
-pub(super) fn repeatable(self) -> Self { Self { is_repeatable: true, ..self } }
+    pub(super) fn repeatable(self) -> Self {
+        Self { is_repeatable: true, ..self }
+    }
 
-/// Marks the command as a payment attempt, so that declines are recorded for support staff.
+    /// Marks the command as a payment attempt, so that declines are recorded for support staff.
     pub(super) fn payment_attempt(self) -> Self {
         Self { is_payment: true, ..self }
     }

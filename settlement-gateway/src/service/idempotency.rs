@@ -78,7 +78,12 @@ impl KeyedRequest {
         });
         let mut hasher = blake3::Hasher::new_derive_key("hundi 2026 request fingerprint");
         let hash = hasher.update(&id).update(canonical.as_deref().unwrap_or(body)).finalize();
-        Ok(Self { id, fingerprint: std::array::from_fn(|at| hash.as_bytes()[at]), account: None, is_repeatable: false })
+        Ok(Self {
+            id,
+            fingerprint: std::array::from_fn(|at| hash.as_bytes()[at]),
+            account: None,
+            is_repeatable: false,
+        })
     }
 
     /// Returns the body with a `reference` derived from this request, if the command takes one.

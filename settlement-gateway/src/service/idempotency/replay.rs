@@ -35,8 +35,8 @@ pub(crate) struct KeyedRequest {
     pub(crate) fingerprint: [u8; 16],
     /// The account whose erasure deletes the response.
     pub(crate) account: Option<[u8; 16]>,
-/// Whether the work may run twice, so that a retry need not wait for a crashed attempt.
-pub(crate) is_repeatable: bool,
+    /// Whether the work may run twice, so that a retry need not wait for a crashed attempt.
+    pub(crate) is_repeatable: bool,
 }
 
 #[derive(Clone, PartialEq, Serialize, Deserialize)]

@@ -24,7 +24,8 @@ use std::collections::BTreeSet;
 
 pub(super) fn command() -> Command {
     change(Authenticated, "/v1/orders", "Create an order", create_own)
-        .idempotent(IdempotencyScope::Creation).repeatable()
+        .idempotent(IdempotencyScope::Creation)
+        .repeatable()
 }
 
 const LIFETIME_SECONDS: u64 = 3_600;
