@@ -37,7 +37,7 @@ pub(crate) async fn transfer(
         Err(refused) if lookup::find_posted(app, paid.id.0).await?.is_none() => {
             return Err(refused);
         }
-        Ok(None) | Err(_) => return replay_original(app, paid).await,
+        Ok(None) | Err(_) => return Box::pin(replay_original(app, paid)).await,
     };
     Ok(Payment {
         id: paid.id.to_string(),

@@ -72,7 +72,7 @@ pub(crate) async fn screen<'a>(
     let (code, what, next) = match (action, terms.wait) {
         (Action::Hold, Some(wait)) => {
             return Ok(ScreenedPayment {
-                held: Some(held_payments::open(app, paid, wait, met).await?),
+                held: Some(Box::pin(held_payments::open(app, paid, wait, met)).await?),
                 _payer_lock: guard,
             });
         }

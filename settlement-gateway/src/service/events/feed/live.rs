@@ -20,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 const PAUSE: Duration = Duration::from_millis(100);
 /// Waking a subscriber costs far more than one event, so the pause grows with the number of
 /// subscribers that the last broadcast woke, up to [`POLL_INTERVAL`].
-const PAUSE_PER_WAKEUP: Duration = Duration::from_micros(750);
+const PAUSE_PER_WAKEUP: Duration = Duration::from_millis(1);
 /// Maximum number of events per broadcast.
 const BROADCAST_EVENTS_MAX: usize = 20_000;
 /// Polling interval for events written by other gateway instances, which cannot wake this process.

@@ -3,14 +3,15 @@
 //!
 //! Each indexed range of events produces a sorted *run*. Runs of the same level are merged, which
 //! keeps lookups fast and write amplification low. A run is stored as blocks keyed by their first
-//! row, and only those keys stay in memory.
+//! row, and only those keys and a small filter per block stay in memory.
 
 use crate::storage::journal::StoreError;
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::codec;
 use hundi_node::store::{Store, Write};
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::mem;
+use std::sync::{Arc, OnceLock};
 
 const RUNS: &[u8] = b"runs";
 /// Prefix of the key-value namespace that holds one sorted run of the LSM tree. The run's ID
@@ -20,6 +21,8 @@ const RUN: &[u8] = b"run";
 const BLOCK_ROWS: usize = 512;
 /// The number of sorted runs on one level of the LSM tree that triggers a merge.
 const MERGE_FAN_IN: usize = 4;
+/// Runs above this level have no filters, which limits filters to the newest 17 million events.
+const FILTERED_LEVEL_MAX: u32 = 4;
 /// Maximum batch size, so that index writes do not delay journal appends.
 const COMMIT_BYTES: usize = 1 << 20;
 
@@ -42,6 +45,39 @@ struct Run {
     entry: RunMeta,
     /// The first index row of each stored block, used to find a block by binary search.
     blocks: Vec<Row>,
+    /// For each block that has been searched, the low 16 bits of its digests, sorted. Every payment
+    /// looks up its new reference, and this proves it absent without reading a block of each run.
+    filters: Arc<[OnceLock<Box<[u16]>>]>,
+}
+
+impl Run {
+    fn new(entry: RunMeta, blocks: Vec<Row>) -> Self {
+        let filtered = blocks.iter().filter(|_| entry.level <= FILTERED_LEVEL_MAX);
+        Self { entry, filters: filtered.map(|_| OnceLock::new()).collect(), blocks }
+    }
+
+    /// Reads a block's rows, or none if its filter shows that it lacks the digest `short`.
+    fn search_block(
+        &self,
+        store: &Store,
+        block: usize,
+        short: u64,
+    ) -> Result<Vec<Row>, StoreError> {
+        let filter = self.filters.get(block);
+        if filter
+            .and_then(OnceLock::get)
+            .is_some_and(|it| it.binary_search(&(short as u16)).is_err())
+        {
+            return Ok(Vec::new());
+        }
+        let rows = read_block(store, self.entry.id, &self.blocks[block])?;
+        if let Some(filter) = filter {
+            filter.get_or_init(|| {
+                BTreeSet::from_iter(rows.iter().map(|row| row.0 as u16)).into_iter().collect()
+            });
+        }
+        Ok(rows)
+    }
 }
 
 /// An LSM index of events by customer, device or payment. Its sorted runs cover consecutive event
@@ -71,7 +107,7 @@ impl TopicIndex {
         let run = |entry: RunMeta| {
             let keys = store.keys(&subject(entry.id))?;
             let blocks = keys.iter().filter_map(|key| row(key)).collect();
-            Ok(Run { entry, blocks })
+            Ok(Run::new(entry, blocks))
         };
         listed.into_iter().map(run).collect::<Result<_, StoreError>>().map(Self)
     }
@@ -136,7 +172,7 @@ impl TopicIndex {
         for run in self.0.iter().rev() {
             let mut block = run.blocks.partition_point(|first| *first < (short, before));
             while let Some(first) = block.checked_sub(1).and_then(|at| run.blocks.get(at)) {
-                let rows = read_block(store, run.entry.id, first)?;
+                let rows = run.search_block(store, block - 1, short)?;
                 let until = rows.partition_point(|row| *row < (short, before));
                 for (_, number) in rows[..until].iter().rev().take_while(|row| row.0 == short) {
                     if !visit(*number)? {
@@ -236,7 +272,7 @@ struct RunWriter<'a> {
 
 impl<'a> RunWriter<'a> {
     fn new(store: &'a Store, entry: RunMeta) -> Self {
-        let run = Run { entry, blocks: Vec::new() };
+        let run = Run::new(entry, Vec::new());
         Self { store, run, rows: Vec::with_capacity(BLOCK_ROWS), writes: Vec::new() }
     }
 
@@ -261,7 +297,7 @@ impl<'a> RunWriter<'a> {
     fn finish(mut self) -> Result<Run, StoreError> {
         self.end_block()?;
         self.store.commit(&self.writes)?;
-        Ok(self.run)
+        Ok(Run::new(self.run.entry, self.run.blocks))
     }
 }
 
@@ -304,6 +340,18 @@ mod tests {
         let mut rows: Vec<Row> = (from..to).flat_map(|n| [(n % 3, n), (7 + n, n)]).collect();
         rows.sort_unstable();
         rows
+    }
+
+    #[test]
+    fn a_filter_skips_only_absent_digests() {
+        let dir = tempfile::tempdir().unwrap();
+        let (store, _) = Store::open(dir.path(), StoreOptions::default()).unwrap();
+        let even = (1..=100).map(|number| (2 * number, number));
+        let topics = TopicIndex::default().with_rows(&store, even, 100).unwrap();
+        for short in 2..=200 {
+            let rows = topics.0[0].search_block(&store, 0, short).unwrap();
+            assert_eq!(rows.len(), if short % 2 == 0 { 100 } else { 0 }, "{short}");
+        }
     }
 
     #[test]
