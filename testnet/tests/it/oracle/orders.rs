@@ -227,12 +227,14 @@ fn capture(model: &Model, draw: &mut Draw) -> Option<Action> {
 }
 
 fn capturing(model: &Model, at: usize, part: Option<u64>) -> Action {
-    let request = by_merchant(&model.orders[at], "capture", json!({ "amount_minor": part }));
+    let request = by_merchant(&model.orders[at], "capture", amount_body(part));
     Action::new(request, move |model, response| {
         let order = &model.orders[at];
         let amount = part.unwrap_or(order.amount);
         match order.status(model.now) {
-            Paid if order.captured == amount => shows(model, at, response, "repeated"),
+            Paid if order.is_manual && order.captured == amount => {
+                shows(model, at, response, "repeated")
+            }
             Authorized if model.paused[order.payments.last().unwrap().payer] => {
                 response.refused(&["paused"])
             }
@@ -263,7 +265,7 @@ fn refund(model: &Model, draw: &mut Draw) -> Option<Action> {
     let Order { merchant, amount, .. } = model.orders[at];
     // A part may exceed a partial capture.
     let (part, key) = ((!draw.one_in(4)).then(|| draw.within(amount / 8..=amount / 2)), draw.key());
-    let request = by_merchant(&model.orders[at], "refunds", json!({ "amount_minor": part }));
+    let request = by_merchant(&model.orders[at], "refunds", amount_body(part));
     Some(Action::new(request.with_key(&key), move |model, response| {
         let order = &model.orders[at];
         if order.captured == 0 {
@@ -312,4 +314,9 @@ fn list_by_status(model: &Model, draw: &mut Draw) -> Option<Action> {
         Ok("done")
     });
     Some(action.retry(Retry::Never))
+}
+
+/// The body of a capture or refund, which omits the amount to take everything.
+fn amount_body(part: Option<u64>) -> Value {
+    part.map_or(json!({}), |part| json!({ "amount_minor": part }))
 }
