@@ -14,6 +14,9 @@ use std::sync::LazyLock;
 use utoipa_swagger_ui_vendored::SWAGGER_UI_VENDORED;
 use zip::ZipArchive;
 
+/// A file's name, and its contents if the archive has it.
+type Asset = (&'static str, Option<Vec<u8>>);
+
 /// Same-origin resources only. Swagger UI also needs `data:` icons, and does not support the
 /// Trusted Types that the public listener's other pages require.
 const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; \
@@ -22,7 +25,7 @@ const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; script-src 'self'; st
 static PAGE: Page = Page(include_dir!("$CARGO_MANIFEST_DIR/explorer"));
 
 /// The files served from Swagger UI's release archive, unpacked on first use.
-static SWAGGER_UI: LazyLock<[(&str, Option<Vec<u8>>); 3]> = LazyLock::new(|| {
+static SWAGGER_UI: LazyLock<[Asset; 3]> = LazyLock::new(|| {
     ["dist/swagger-ui-bundle.js", "dist/swagger-ui.css", "NOTICE"]
         .map(|path| (path.trim_start_matches("dist/"), unpack(path)))
 });

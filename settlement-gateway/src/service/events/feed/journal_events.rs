@@ -89,7 +89,7 @@ impl JournalSnapshot {
     /// feed is complete.
     pub(super) fn unindexed_events(&self, event: &JournalEvent) -> Vec<(CustomerId, Event)> {
         let mut postings = event.transactions.iter().flat_map(Transaction::postings);
-        if matches!(event.change, Change::Operated { .. })
+        if matches!(event.change, Change::Operated)
             && postings.all(|it| matches!(it.account, Account::Customer(_)))
         {
             // The common case: a transfer is indexed under both accounts.
