@@ -77,6 +77,12 @@ secret = post(bank, "/v1/holders", holder, token)["url"].split("#set=")[1]
 print(post(people, "/v1/passwords", {"secret": secret, "password": "correct horse battery"})["token"])
 END
 )
+user=$(python3 - "$payapp" <<'END'
+import json, sys, urllib.request
+login = json.dumps({"email": "asha@example.org", "password": "correct horse battery"}).encode()
+print(json.load(urllib.request.urlopen(f"http://{sys.argv[1]}/api/auth/login", login))["access_token"])
+END
+)
 
 # Not asked: what looks for nodes, which would be at any address that chance makes up.
 # Nor what logs out whoever asks.
@@ -98,10 +104,4 @@ END
     ask "$(cat $home/api.token)" $home.json --url "$url"
 done
 ask "$customer" "http://$people/v1/openapi.json" --header "Idempotency-Key: once"
-user=$(python3 - "$payapp" <<'END'
-import json, sys, urllib.request
-login = json.dumps({"email": "asha@example.org", "password": "correct horse battery"}).encode()
-print(json.load(urllib.request.urlopen(f"http://{sys.argv[1]}/api/auth/login", login))["access_token"])
-END
-)
 ask "$user" "http://$payapp/openapi.json" --header "Idempotency-Key: once"
