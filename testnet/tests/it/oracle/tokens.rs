@@ -123,6 +123,9 @@ pub(super) fn issue(_: &Model, draw: &mut Draw) -> Option<Action> {
         if model.paused[from] {
             return response.expect(403).map(|()| "paused");
         }
+        // The model does not score. The run's large payments can put a payer in the lowest tier.
+        let is_risky = response.body["risk_score"].as_f64().is_some_and(|it| it >= 0.8);
+        let major = if is_risky { major.min(100) } else { major };
         ensure!(
             response.body["offline_limit"] == f64::from(major),
             "expected tokens for {major}, got {response}"
