@@ -9,6 +9,7 @@ tools=${TOOLS:-${CARGO_TARGET_DIR:-$PWD/target}/tools}
 DENY_VERSION=0.19.0
 AXE_VERSION=4.14.1
 SCHEMATHESIS=schemathesis==4.32.5
+KUBERNETES_VALIDATE=kubernetes-validate==1.37.0
 BROKER_CLIENTS=(pika==1.5.2 nats-py==2.17.0)
 PYTHON_CLIENT=(openapi-python-client==0.29.1 ruff==0.17.8 standardwebhooks==1.4.2)
 # Later versions of Hey API need Node 22.
@@ -122,6 +123,13 @@ for need; do
         ;;
     android) bash node/android/tools/install.sh "$tools/android" ;;
     schemathesis) python_tool schemathesis "$SCHEMATHESIS" ;;
+    kubernetes) python_tool kubernetes "$KUBERNETES_VALIDATE" ;;
+    prometheus)
+        if can_apt && ! has_package prometheus; then
+            packages prometheus
+            systemctl disable prometheus >/dev/null 2>&1 || true
+        fi
+        ;;
     shell-tools) packages curl jq python3 ;;
     python-client) python_tool python-client --no-warn-conflicts "${PYTHON_CLIENT[@]}" ;;
     typescript-client) npm_tool typescript-client "${TYPESCRIPT_CLIENT[@]}" ;;

@@ -68,6 +68,10 @@ pub(crate) static NEEDS: &[Need] = &[
     need("typescript-client", "python3, and Hey API and standardwebhooks from npm", |tools| {
         on_path("python3") && tools.join("typescript-client/.versions").is_file()
     }),
+    need("kubernetes", "kubernetes-validate, from PyPI", |tools| {
+        on_path("python3") && tools.join("kubernetes/.versions").is_file()
+    }),
+    need("prometheus", "package prometheus", |_| on_path("prometheus")),
     need("schemathesis", "schemathesis, from PyPI", |tools| tools.join("schemathesis").is_dir()),
     need(
         "rust-linters",

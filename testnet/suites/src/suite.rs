@@ -21,7 +21,7 @@ pub(crate) const SUITES: &[(&str, &str)] = &[
     ("power-cuts", "power cuts and full disks"),
     ("hsm", "keys in SoftHSM"),
     ("brokers", "events through RabbitMQ and NATS"),
-    ("packages", "the Debian packages"),
+    ("packages", "the Debian packages, Kubernetes manifest and Grafana dashboard"),
     ("clients", "generated API clients and their example shops"),
     ("api-fuzzing", "random requests from the OpenAPI files"),
     ("seeds", "new simulator seeds, drawn from the commit"),
