@@ -17,6 +17,7 @@ mod containers;
 mod conventions;
 mod counter;
 mod crowd;
+mod dashboard;
 mod deeds;
 mod deploy;
 mod desk;
