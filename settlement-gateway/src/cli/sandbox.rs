@@ -43,7 +43,8 @@ const HISTORY: [(usize, &str, u64, u64, &str); 5] = [
 ];
 pub(super) const DIR_IGNORED: &str =
     "The sandbox ignores --dir and HUNDI_GATEWAY_DIR: its data is always temporary.";
-const NO_WALLET: &str = "For wallets, run `hundi-testnet page` and start the sandbox again.";
+const NO_WALLET: &str = "For wallets, run `cargo run --bin hundi-testnet -- page` in the source tree,\n   \
+                         and start the sandbox there with `--page target/debug/page`.";
 
 #[derive(Debug, Args)]
 pub(crate) struct SandboxArgs {

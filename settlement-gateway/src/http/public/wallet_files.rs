@@ -45,6 +45,11 @@ pub struct Page {
 /// An error loading the web wallet's files.
 #[derive(Debug, Error)]
 pub enum PageError {
+    /// The folder does not exist, as after `cargo install`.
+    #[error(
+        "the web wallet is missing: run `cargo run --bin hundi-testnet -- page {0}` in the source tree, or set public_page to its folder"
+    )]
+    Missing(PathBuf),
     /// The folder cannot be read.
     #[error(
         "cannot read the web wallet in {path} ({error}): build it with `hundi-testnet page` and set public_page to its folder"
@@ -66,6 +71,11 @@ impl Page {
     /// # Errors
     /// See [`PageError`].
     pub fn read(dir: &Path) -> Result<Self, PageError> {
+        if matches!(dir.try_exists(), Ok(false)) {
+            // The suggested command runs in another directory.
+            let absolute = std::path::absolute(dir).unwrap_or_else(|_| dir.to_owned());
+            return Err(PageError::Missing(absolute));
+        }
         let mut files = BTreeMap::new();
         let mut folders = vec![dir.to_owned()];
         while let Some(folder) = folders.pop() {
@@ -174,8 +184,11 @@ mod tests {
     fn a_set_is_whole_and_has_a_version_of_its_own() {
         let dir = tempfile::tempdir().unwrap();
         let write = |name: &str, text: &str| fs::write(dir.path().join(name), text).unwrap();
-        assert!(matches!(Page::read(&dir.path().join("none")), Err(PageError::Io { .. })));
+        let none = dir.path().join("none");
+        let advice = format!("`cargo run --bin hundi-testnet -- page {}`", none.display());
+        assert!(Page::read(&none).unwrap_err().to_string().contains(&advice));
         write("index.html", "a");
+        assert!(matches!(Page::read(&dir.path().join("index.html")), Err(PageError::Io { .. })));
         write("keeper.js", "const set = \"THE SET\";");
         assert!(matches!(Page::read(dir.path()), Err(PageError::Incomplete(_))));
         write("hundi.wasm", "b");
