@@ -14,6 +14,7 @@ mod frames;
 mod from_account;
 mod full_disk;
 mod guide;
+mod kubernetes;
 mod logins;
 mod merchant_tools;
 mod oracle;
