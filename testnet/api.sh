@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # api.sh PROGRAMS SCHEMATHESIS: starts a bank and a device of its own on 127.0.0.1, and has schemathesis ask both, and the
-# bank's counter and its door for payapp, for whatever their descriptions (OpenAPI) allow and forbid. It fails if one breaks, answers otherwise than described, or
+# customer API and the compatibility APIs, for whatever their descriptions (OpenAPI) allow and forbid. It fails if one breaks, answers otherwise than described, or
 # takes what it should refuse. PROGRAMS is the folder with `hundi` and `hundi-gateway`. `test.sh --strict` runs it.
 set -euo pipefail
 
@@ -105,3 +105,25 @@ END
 done
 ask "$customer" "http://$people/v1/openapi.json" --header "Idempotency-Key: once"
 ask "$user" "http://$payapp/openapi.json" --header "Idempotency-Key: once"
+
+# The other compatibility APIs, in a sandbox, where providers are simulated and unknown IDs get accounts.
+switch=$(free) wallet=$(free) vendor=$(free)
+TMPDIR=$work "$programs/hundi-gateway" sandbox --public 127.0.0.1:0 --page page \
+    --compat "switch=$switch" --compat "wallet=$wallet" --compat "vendor=$vendor" 2>sandbox.log &
+started+=($!)
+amina=$(python3 - "$wallet" <<'END'
+import json, sys, time, urllib.error, urllib.request
+for _ in range(600):
+    try:
+        login = urllib.request.urlopen(f"http://{sys.argv[1]}/auth/login", b"email=amina@demo.com&password=password123")
+        break
+    except urllib.error.URLError:
+        time.sleep(0.5)
+print(json.load(login)["access_token"])
+END
+)
+# These accept numbers as strings, as their originals do, and the sandbox needs no key.
+CHECKS=not_a_server_error
+ask sandbox "http://$switch/openapi.json"
+ask "$amina" "http://$wallet/openapi.json"
+ask sandbox "http://$vendor/openapi.json"

@@ -526,13 +526,13 @@ impl Application {
         let mut server = tokio::spawn(serve(http, routes, graceful));
         let mut pages = JoinSet::new();
         let mut people = people.map(|(listener, people)| (listener, public::router(people)));
-        for (system, _, listener) in earlier {
+        for (index, (system, _, listener)) in earlier.into_iter().enumerate() {
             let mut routes = compat::router(system, &shared);
             if shared.state.config.is_sandbox {
                 routes = compat::delay_until_ready(routes, opening.clone());
-                people = people.map(|(listener, own)| {
-                    (listener, compat::share_public_listener(own, routes.clone()))
-                });
+                if let (0, Some((_, own))) = (index, &mut people) {
+                    *own = compat::share_public_listener(own.clone(), routes.clone());
+                }
             }
             pages.spawn(serve(listener, routes, pending()));
         }

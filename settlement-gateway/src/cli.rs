@@ -9,6 +9,7 @@ mod clock;
 mod events;
 mod grants;
 mod holds;
+mod import;
 mod invitations;
 mod keys;
 mod limits;
@@ -60,7 +61,7 @@ pub(crate) struct Args {
 /// Headings of the command list in `--help`.
 pub(crate) const GROUPS: &Groups = &[
     ("Setup", &["init", "run", "sandbox", "advance-clock", "root", "key"]),
-    ("Customers", &["account", "invite", "invitations", "confirm", "village"]),
+    ("Customers", &["account", "invite", "invitations", "confirm", "village", "import"]),
     ("Money", &["payment", "operate", "voucher", "hold", "risk", "books", "audit"]),
     ("External payments", &["rail", "external", "rates", "plugin"]),
     ("Offline payments", &["limit", "grant", "freeze", "case", "clearing", "submit", "records"]),
@@ -101,6 +102,11 @@ enum Command {
     /// Manage customer accounts.
     #[command(subcommand)]
     Account(accounts::AccountCommand),
+    /// Import another system's users and balances.
+    ///
+    /// Users keep their IDs and passwords. It is safe to repeat, and imports nothing if a row is
+    /// bad. With the old server's SECRET_KEY in PAYAPP_SECRET_KEY, phones stay logged in.
+    Import(import::ImportArgs),
     /// Post a withdrawal, transfer or other operation.
     ///
     /// Moves money out of an account, between accounts, between banks or into the guarantee pool,
@@ -308,6 +314,7 @@ fn with_client(client: &Client, command: Command) -> Result<Report, Failure> {
     match command {
         Command::Account(command) => accounts::execute(client, command),
         Command::AdvanceClock { duration } => clock::advance(client, duration),
+        Command::Import(args) => import::execute(client, &args),
         Command::Staff(command) => staff::execute(client, command),
         Command::ApiKey(command) => programs::key(client, command),
         Command::Webhook(command) => programs::webhook(client, command),

@@ -25,6 +25,7 @@ pub mod guardians;
 pub mod health;
 pub mod holders;
 pub mod holds;
+pub mod imports;
 pub mod integrations;
 pub mod integrity;
 pub mod invitations;

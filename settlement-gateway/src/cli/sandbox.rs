@@ -57,17 +57,19 @@ pub(crate) struct SandboxArgs {
     /// Offer the Android app in this directory, which contains hundi.apk and assetlinks.json.
     #[arg(long, value_name = "DIR")]
     android_app: Option<String>,
-    /// Also emulate another payment system's API: payapp or payapp=IP:PORT.
+    /// Also emulate another payment system's API: payapp, switch, wallet or vendor, or
+    /// SYSTEM=IP:PORT. Can be repeated.
     #[arg(long = "compat", alias = "earlier", value_name = "SYSTEM", value_parser = parse_compat)]
     earlier: Vec<(CompatApi, SocketAddr)>,
 }
 
-/// Parses `--compat NAME` or `NAME=IP:PORT`. The default is a free port, because the sandbox's
-/// public listener already occupies the compatibility API's usual port.
+/// Parses `--compat NAME` or `NAME=IP:PORT`. An API whose usual port is the public listener's gets a
+/// free one.
 fn parse_compat(text: &str) -> Result<(CompatApi, SocketAddr), &'static str> {
-    let (name, address) = text.split_once('=').unwrap_or((text, "127.0.0.1:0"));
-    let (system, _) = CompatApi::at(name).ok_or("expected payapp")?;
-    Ok((system, parse_loopback(address)?))
+    let (name, address) = text.split_once('=').map_or((text, None), |(name, it)| (name, Some(it)));
+    let (system, usual) = CompatApi::at(name).ok_or("expected payapp, switch, wallet or vendor")?;
+    let port = if usual.port() == 8000 { 0 } else { usual.port() };
+    Ok((system, address.map_or(Ok(SocketAddr::new(usual.ip(), port)), parse_loopback)?))
 }
 
 fn parse_loopback(text: &str) -> Result<SocketAddr, &'static str> {
@@ -149,6 +151,9 @@ async fn serve(args: &SandboxArgs, is_json: bool, dir: PathBuf) -> Result<(), Fa
         let invited = seed_demo_data(&bank, &public)?;
         let api_key = merchant::seed(&bank, &public)?;
         let amina = rails::seed(&bank, &public)?;
+        if compat.iter().any(|(system, _)| *system == CompatApi::Vendor) {
+            bank.post("/v1/risk/rule", "", &json!({ "rule": "distance", "action": "hold" }))?;
+        }
         opening.cancel();
         let first_request = merchant::first_request(&public, &api_key);
         // A compatibility API takes `/docs` without the slash.
@@ -167,6 +172,7 @@ async fn serve(args: &SandboxArgs, is_json: bool, dir: PathBuf) -> Result<(), Fa
                 "url": public, "admin_url": bank.url, "docs_url": docs_url, "dir": dir.to_string_lossy(),
                 "api_key": api_key, "first_request": first_request, "test_payers": payers,
                 "simulators": providers,
+                "compat": compat.iter().map(|(system, at)| (system.to_string(), format!("http://{at}"))).collect::<Value>(),
             });
             // The sandbox keeps running if nobody reads its output.
             drop(writeln!(std::io::stdout(), "{ready}"));
@@ -190,7 +196,12 @@ async fn serve(args: &SandboxArgs, is_json: bool, dir: PathBuf) -> Result<(), Fa
 /// works without it.
 fn write_placeholder_page(dir: &Path) -> std::io::Result<PathBuf> {
     let page = dir.join("page");
-    std::fs::create_dir(&page)?;
+    // The portal and the checkout import the wallet's scripts.
+    for (name, bytes) in hundi_node::pages::WALLET.files() {
+        let path = page.join(name);
+        std::fs::create_dir_all(path.parent().unwrap_or(&page))?;
+        std::fs::write(path, bytes)?;
+    }
     let index =
         format!("<!doctype html><title>hundi</title><p>{NO_WALLET}<p><a href=/counter>Log in</a>");
     for (name, text) in [("index.html", &*index), ("hundi.wasm", ""), ("keeper.js", "\"THE SET\"")]
@@ -298,11 +309,22 @@ fn instructions(
              Alice       {alice}\n   Chai Stall  {chai}"
         )
     });
-    let client = |(system, address): &(CompatApi, SocketAddr)| {
-        format!(
-            "Point a client of {system} at {public}. Its routes are at /docs,\n   \
-             and new sign-ups get demo money. Its dedicated listener is at:\n   http://{address}"
-        )
+    let client = |(index, (system, address)): (usize, &(CompatApi, SocketAddr))| {
+        let hint = match system {
+            CompatApi::Switch => "Unknown users and merchants get accounts, and users demo money.",
+            CompatApi::Wallet => "Register, or log in as amina@demo.com.",
+            CompatApi::Vendor => "Send no token, or log in as admin@example.com with admin123.",
+            _ => "New sign-ups get demo money.",
+        };
+        match index {
+            0 => format!(
+                "Point a client of {system} at {public}. Its routes are at /docs.\n   \
+                 {hint}\n   Its dedicated listener is at:\n   http://{address}"
+            ),
+            _ => format!(
+                "Point a client of {system} at http://{address}. Its routes are at /docs.\n   {hint}"
+            ),
+        }
     };
     let first = [
         format!(
@@ -317,8 +339,11 @@ fn instructions(
          hundi-gateway advance-clock 30d    # let a month pass",
         dir.display()
     );
-    let all =
-        first.into_iter().chain(compat.iter().map(client)).chain([commands]).chain(further_steps);
+    let all = first
+        .into_iter()
+        .chain(compat.iter().enumerate().map(client))
+        .chain([commands])
+        .chain(further_steps);
     let steps: String =
         (1..).zip(all).map(|(number, step): (u8, _)| format!("\n\n{number}. {step}")).collect();
     format!(

@@ -10,21 +10,32 @@ use std::net::SocketAddr;
 pub enum CompatApi {
     /// The backend API of payapp, a separate offline payment app.
     Payapp,
+    /// The API of SatuPay, a payment switch with plugins.
+    Switch,
+    /// The API of PayFlow, a wallet service with deposits, withdrawals and airtime.
+    Wallet,
+    /// The API of Vendor-Payment-System, which has online and offline balances.
+    Vendor,
 }
 
 impl CompatApi {
-    const ALL: [Self; 1] = [Self::Payapp];
+    const ALL: [Self; 4] = [Self::Payapp, Self::Switch, Self::Wallet, Self::Vendor];
 
     fn name(self) -> &'static str {
         match self {
             Self::Payapp => "payapp",
+            Self::Switch => "switch",
+            Self::Wallet => "wallet",
+            Self::Vendor => "vendor",
         }
     }
 
     /// Returns the local port that this API's clients use by default.
     fn port(self) -> u16 {
         match self {
-            Self::Payapp => 8000,
+            Self::Payapp | Self::Wallet => 8000,
+            Self::Switch => 5000,
+            Self::Vendor => 8081,
         }
     }
 

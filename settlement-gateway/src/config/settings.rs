@@ -187,7 +187,7 @@ pub const KEYS: [Key; 44] = [
     },
     Key {
         name: "compat",
-        allowed: "none; or payapp, which is at 127.0.0.1:8000; or payapp=IP:PORT",
+        allowed: "none; or payapp, switch, wallet or vendor, each optionally with =IP:PORT",
         set: |it, text| {
             parse_list(if text.is_empty() { "none" } else { text }, CompatApi::at)
                 .map(|value| it.compat = value)

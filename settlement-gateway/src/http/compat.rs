@@ -1,15 +1,23 @@
 //! Compatibility APIs for the clients of legacy systems (docs/reference/compat.md).
 //!
 //! Each adapter parses one system's requests, calls the service and responds in that system's
-//! format. Adapters contain no business rules. To add one, copy `payapp.rs`.
+//! format. Adapters contain no business rules. To add one, copy `vendor.rs`.
 
+mod api;
+mod auth;
+mod errors;
 mod fastapi;
+mod fields;
 mod json;
 mod payapp;
+mod switch;
+mod vendor;
+mod wallet;
 
 use super::middleware::{admit, measured, reject_if_store_stalled};
 use crate::config::compat::CompatApi;
 use crate::service::Service;
+use crate::service::error::Problem;
 use axum::Router;
 use axum::extract::{Request, State};
 use axum::middleware::{self, Next};
@@ -21,13 +29,21 @@ use tower::ServiceExt;
 /// Builds the router that emulates a legacy system's API, with the same body limit, shutdown
 /// handling and metrics as the native customer API.
 pub(crate) fn router(system: CompatApi, app: &Arc<Service>) -> Router {
-    let (routes, outermost_layer) = match system {
-        CompatApi::Payapp => (payapp::routes(), fastapi::with_middleware),
+    let (routes, render_error): (_, errors::Render) = match system {
+        CompatApi::Payapp => (payapp::routes(), fastapi::render_error),
+        CompatApi::Switch => (switch::routes(), switch::render_error),
+        CompatApi::Wallet => (wallet::routes(), wallet::render_error),
+        CompatApi::Vendor => (vendor::routes(), vendor::render_error),
     };
     let routes = routes
         .layer(middleware::from_fn_with_state(Arc::clone(&app.monitor), reject_if_store_stalled))
         .layer(middleware::from_fn_with_state(Arc::clone(app), serve));
-    outermost_layer(routes.with_state(Arc::clone(app)))
+    errors::with_middleware(routes.with_state(Arc::clone(app)), render_error)
+}
+
+fn check_ready(app: &Service) -> Result<(), Problem> {
+    let is_ready = app.monitor.snapshot().failing_checks.is_empty();
+    is_ready.then_some(()).ok_or_else(|| Problem::unavailable("the bank is not ready"))
 }
 
 async fn serve(State(app): State<Arc<Service>>, request: Request, next: Next) -> Response {

@@ -48,12 +48,12 @@ pub(crate) async fn execute_logged(
 /// Logs a completed action whose original request contains a secret and so cannot be stored.
 pub(super) async fn record_completed(
     app: &Service,
-    id: [u8; 16],
-    login: String,
+    (id, login): ([u8; 16], String),
     path: &str,
     fields: &Value,
+    reason: String,
 ) -> Result<(), Problem> {
-    insert_entry(app, (id, login), path.to_owned(), fields, String::new()).await?;
+    insert_entry(app, (id, login), path.to_owned(), fields, reason).await?;
     app.with_db_at(move |db, now| record_outcome(db, &id, State::Done, "{}", now).map(drop)).await
 }
 

@@ -5,21 +5,26 @@
 //! their offline payments later. Some pay with tokens: bank-signed vouchers backed by escrowed
 //! funds (the cover).
 
+pub(crate) mod client;
+pub(crate) mod import;
+pub(crate) mod legacy_sessions;
+pub(crate) mod native;
 pub(crate) mod offline_payments;
 pub(crate) mod profile;
 pub(crate) mod summary;
+pub(crate) mod switch;
 pub(crate) mod tokens;
+pub(crate) mod vendor;
 
 use super::auth::customer_login::load_customer;
-use super::current_customer::{Call, CurrentCustomer, Customer};
+use super::current_customer::{CurrentCustomer, Customer};
 use super::error::Problem;
 use super::idempotency::IdempotencyScope;
-use super::payments::{complaints, kyc_limits};
-use super::posting::transfer::insufficient_funds;
+use super::payments::kyc_limits;
+use super::posting::transfer::{insufficient_funds, key_used};
 use super::posting::{kill_switches, lookup};
-use super::routes::CUSTOMER_COMMANDS;
 use super::vouchers::cover::Cover;
-use super::{Service, risk};
+use super::{Service, random, risk};
 use crate::dto::kill_switches::PaymentFeature;
 use crate::dto::risk::Risk;
 use crate::storage::db::compat::{self, ExpiringAmount, Profile, TOKENS, Token};
@@ -27,7 +32,6 @@ use crate::storage::db::holders;
 use hundi_api::counter::{Payment, PaymentReviewState};
 use hundi_journal::account::CustomerId;
 use hundi_ledger::money::Currency;
-use hundi_node::money::show;
 use hundi_risk::DAY;
 use serde_json::json;
 use std::sync::Arc;
@@ -150,28 +154,26 @@ pub(crate) async fn score(app: &Service, me: &Customer) -> Result<Risk, Problem>
     risk::render(app, *account, row.clone()).await
 }
 
-/// Returns the app's offline limit and the risk score. The limit is stored, so that payments within
-/// it are honoured even if the score drops later.
-pub(crate) async fn limit(app: &Service, me: &Customer) -> Result<(u64, Risk), Problem> {
+/// Loads the account and its risk score for a response that states the offline limit. The limit is
+/// stored, so that payments within it are honoured even if the score drops later.
+pub(crate) async fn advertise(app: &Service, me: &Customer) -> Result<(AppAccount, Risk), Problem> {
     let (app_account, risk) = (AppAccount::load(app, me).await?, score(app, me).await?);
-    let (before, account) = (app_account.profile.told, app_account.account);
-    // Apps poll this often, so an unchanged limit is written at most once a day.
-    let advertised_limit = ExpiringAmount {
+    let (account, now) = (app_account.account, app_account.now);
+    let limit = ExpiringAmount {
         minor: risk.allowed_minor.min(app_account.payment_max),
-        until: app.clock.now() + DAY + OFFLINE_LIFETIME + GRACE,
+        until: now + OFFLINE_LIFETIME + GRACE,
     };
-    if advertised_limit.minor > before.at(app.clock.now())
-        || advertised_limit.minor == before.minor && advertised_limit.until > before.until + DAY
-    {
-        app.with_db(move |db| {
-            compat::update_profile(db, &account, |it| it.told = advertised_limit)
-        })
-        .await?;
+    if !app_account.profile.covers(limit) {
+        // Apps poll this often. With an extra day, an unchanged limit is written once a day.
+        let limit = ExpiringAmount { until: limit.until + DAY, ..limit };
+        app.with_db(move |db| compat::update_profile(db, &account, |it| it.advertise(limit, now)))
+            .await?;
     }
-    Ok((app_account.limit(&risk), risk))
+    Ok((app_account, risk))
 }
 
-/// Makes an online payment, at most once per idempotency key.
+/// Makes an online payment, at most once per idempotency key. The app shows one balance, so the
+/// payment may use the part of the token reserve that is not owed to a payee.
 pub(crate) async fn pay_online(
     app: &Arc<Service>,
     me: &CurrentCustomer,
@@ -179,33 +181,48 @@ pub(crate) async fn pay_online(
     to: CustomerId,
     minor: u64,
 ) -> Result<Payment, Problem> {
-    let (app_account, reference) = (AppAccount::load(app, me).await?, reference(me, key)?);
+    let (account, reference) = (me.account(None)?.0, reference(me, key)?);
+    if import::used_nonce(app, account, key).await?.is_some() {
+        return Err(key_used("a payment at the old server"));
+    }
+    let _guard = lock_account(app, account).await;
+    let app_account = AppAccount::load(app, me).await?;
+    let (balance, cover) = (app_account.balance(), &app_account.cover);
     // Part of the account balance may be owed to merchants for spent tokens, and must not be spent
     // again.
-    if (app_account.balance() + 1..=app_account.cover.free).contains(&minor)
+    if (balance + 1..=cover.free).contains(&minor)
         && lookup::find_posted(app, reference).await?.is_none()
     {
         return Err(insufficient_funds());
     }
     // Forbid holding this payment for risk review: the legacy app shows a receipt for any
     // successful response, even if the payee has not been paid.
-    match pay_with(app, me, reference, (app_account.account, to), minor, false).await {
-        Err(refused) if refused.has_code("funds") || refused.has_code("tier") => {
-            if minor > app_account.balance() {
-                return Err(insufficient_funds());
-            }
-            if !refused.has_code("funds") {
-                return Err(refused);
-            }
-            let [free, spare] = [app_account.cover.free, app_account.spare()]
-                .map(|it| show(it, app_account.currency));
-            let detail = format!(
-                "you can pay {free} online: {spare} is set aside for paying offline. Pay less, or pay offline"
-            );
-            Err(Problem::conflict(detail).with_code("set-aside"))
+    let pay = || pay_with(app, me, reference, (account, to), minor, false);
+    match pay().await {
+        Err(refused) if minor > balance && refused.has_code("tier") => Err(insufficient_funds()),
+        // The reserve is touched only once every other check has passed.
+        Err(refused) if minor <= balance && refused.has_code("funds") => {
+            let lacking = minor.saturating_sub(cover.free);
+            cover.release(app, random()?, (lacking, app_account.owed()), None).await?;
+            pay().await
         }
         paid => paid,
     }
+}
+
+fn derive_id(context: &str, material: &[u8]) -> [u8; 16] {
+    let hash = blake3::derive_key(context, material);
+    std::array::from_fn(|at| hash[at])
+}
+
+/// Fails with a temporary error while the ledger is halted, as after restoring an old backup, when
+/// a valid token or account may be missing.
+async fn check_not_halted(app: &Service) -> Result<(), Problem> {
+    if app.bank.ask(|bank| bank.fault().is_some()).await? {
+        let detail = "payments are temporarily unavailable: try again later";
+        return Err(Problem::conflict(detail).with_code("stopped"));
+    }
+    Ok(())
 }
 
 /// Derives a payment's ledger ID from an idempotency key. Online and offline payments use the same
@@ -235,21 +252,8 @@ async fn pay_with(
     minor: u64,
     may_wait: bool,
 ) -> Result<Payment, Problem> {
-    let command = CUSTOMER_COMMANDS
-        .iter()
-        .find(|it| it.path == "/v1/payments")
-        .ok_or_else(|| Problem::internal("the payment command is not registered"))?;
-    let call = Call {
-        app: Arc::clone(app),
-        by: Arc::clone(payer),
-        at: String::new(),
-        number: Some(reference),
-    };
     let body = json!({ "from": from.to_string(), "to": to.to_string(), "amount_minor": minor, "may_wait": may_wait });
-    serde_json::from_slice(
-        &complaints::run_recording_rejection(command, call, body.to_string().into()).await?,
-    )
-    .map_err(Problem::internal)
+    native::post(native::call(app, payer, Some(reference)), "/v1/payments", body).await
 }
 
 /// Fails if the payment is still held for review, or was returned to the payer instead of being
@@ -281,6 +285,21 @@ pub(crate) fn is_retryable(refused: &Problem) -> bool {
         "policy-suspended",
     ];
     refused.is_server_error() || of_bank.iter().chain(&of_payer).any(|it| refused.has_code(it))
+}
+
+/// Marks a refusal of an offline payment as temporary, unless it can never pass. The bank judges
+/// such a payment when it arrives, not when it was made, and the app never resends a rejected one.
+fn defer(refused: Problem) -> Problem {
+    let lasting = ["funds", "no-payee", "closed", "same-account", "other-currency", "key-used"];
+    if is_retryable(&refused) || lasting.iter().any(|it| refused.has_code(it)) {
+        return refused;
+    }
+    refused.with_code("not-yet")
+}
+
+/// The app keeps one queue for all users of a phone, so another user's payment must stay in it.
+fn not_yours() -> Problem {
+    Problem::forbidden("waiting for the payer or payee to log in").with_code("not-yet")
 }
 
 /// Loads the owner of an open account, to settle a signed payment or token on their behalf.

@@ -4,19 +4,19 @@
 //! `quotes` prices a payment and `create` posts it. `machine` decides each later step, `driver`
 //! executes it, and `worker` repeats that until the outcome is known. This file reads payments.
 
-mod catalogue;
+pub(crate) mod catalogue;
 mod codes;
 mod create;
 mod driver;
 mod machine;
 mod monitoring;
-mod quotes;
+pub(crate) mod quotes;
 pub(crate) mod rails;
 pub(crate) mod rates;
 mod reconciliation;
 pub(crate) mod worker;
 
-use super::command::{Call, Caller, Command, act, change, find, read};
+use super::command::{Call, Caller, Command, act, change, find as search, read};
 use super::current_customer::AccessLevel::Authenticated;
 use super::current_customer::CurrentCustomer;
 use super::error::Problem;
@@ -76,7 +76,7 @@ pub(crate) async fn run(app: Arc<Service>) {
 
 fn readers<By: Caller>() -> Vec<Command<By>> {
     vec![
-        find("/v1/external-payments", "List external payments", list),
+        search("/v1/external-payments", "List external payments", list),
         read("/v1/external-payments/{id}", "Get an external payment", show),
     ]
 }
@@ -88,6 +88,13 @@ const PAGE_MAX: usize = 100;
 fn is_open(response: &[u8]) -> bool {
     serde_json::from_slice(response)
         .is_ok_and(|it: Value| it["status"] == "pending" || it["status"] == "needs_review")
+}
+
+/// Reads a payment as its customer sees it.
+pub(crate) async fn find(app: &Service, id: [u8; 16]) -> Result<Option<ExternalPayment>, Problem> {
+    let Some(state) = driver::load(app, id).await? else { return Ok(None) };
+    let details = driver::details(app, &state).await?;
+    Ok(Some(render(state, details, false)))
 }
 
 async fn find_for<By: Caller>(app: &Service, by: &By, id: &str) -> Result<State, Problem> {

@@ -80,6 +80,7 @@ pub(crate) static ADMIN_COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
                 kyc_onboarding::commands(),
                 phone_verification::admin_commands(),
                 search::commands(),
+                super::compat::import::commands(),
                 eligibility::commands(),
                 mandates::staff::commands(),
             ],

@@ -7,7 +7,7 @@ mod payouts;
 mod phones;
 mod plugins;
 mod released;
-mod seeded;
+pub mod seeded;
 
 use crate::client::Api;
 use crate::counter::PASSWORD;

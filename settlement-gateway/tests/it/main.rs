@@ -12,6 +12,7 @@ mod clearing;
 mod client;
 mod clock;
 mod command_line;
+mod compat;
 mod contacts;
 mod containers;
 mod conventions;

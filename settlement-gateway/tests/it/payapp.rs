@@ -1,6 +1,8 @@
 //! The door for the clients of payapp, by the requests that its app sends.
 
 mod blobs;
+mod client;
+mod import;
 mod people;
 mod tokens;
 
@@ -179,7 +181,7 @@ impl Bank {
         user
     }
 
-    /// Lets days pass. Logins last one day, so these users log in again.
+    /// Lets days pass. These users then log in again.
     fn pass_days(&self, days: u64, users: [(&mut App, &str); 2]) {
         crate::gateway::advance(&self.staff, days * crate::gateway::DAY);
         for (user, name) in users {
@@ -358,7 +360,7 @@ async fn the_banks_rules_hold_and_refuse_at_this_door_too() {
         rule("refuse");
         assert!(
             asha.sync(&asha.blob(&shop, 101.0))
-                .starts_with("rejected: The bank declined this payment (a new payee)")
+                .starts_with("pending: The bank declined this payment (a new payee)")
         );
         rule("hold");
         let none = "The bank's rules allow no tokens just now: ask your bank";

@@ -56,6 +56,12 @@ pub fn make_quickly(dir: &Path) -> Result<()> {
 }
 
 fn make_with(dir: &Path, profile: &str, level: Compression) -> Result<()> {
+    let is_used = fs::read_dir(dir).is_ok_and(|mut files| files.next().is_some());
+    ensure!(
+        !is_used || MODULES.iter().any(|(_, name)| dir.join(name).exists()),
+        "{} holds other files, which the wallet would replace: name a new directory",
+        dir.display()
+    );
     let fresh = dir.with_file_name(format!("page-{}", std::process::id()));
     for (package, name) in MODULES {
         let code = compile(package, profile, &paths::page_build()?)?;

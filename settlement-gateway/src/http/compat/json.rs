@@ -69,6 +69,15 @@ pub(super) fn number(value: &Value) -> Option<&str> {
     value.as_str()?.strip_prefix(NUMBER_PREFIX)
 }
 
+/// Turns a parsed value back into ordinary JSON.
+pub(super) fn plain(value: Value) -> Value {
+    match value {
+        Value::Array(all) => all.into_iter().map(plain).collect(),
+        Value::Object(all) => all.into_iter().map(|(name, it)| (name, plain(it))).collect(),
+        other => number(&other).map_or(other.clone(), |it| it.parse().unwrap_or_default()),
+    }
+}
+
 /// Converts a decimal literal to minor units. Returns `None` unless it is an exact, valid amount.
 pub(super) fn minor(number: &str, currency: Currency) -> Option<u64> {
     let (digits, power) = number.split_once(['e', 'E']).unwrap_or((number, "0"));

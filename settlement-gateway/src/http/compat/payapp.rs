@@ -6,7 +6,10 @@
 
 mod risk_report;
 
-use super::fastapi::{self, ApiError, Fields, Type, capitalise};
+use super::auth::{self, JWT};
+use super::errors::capitalise;
+use super::fastapi::{self, ApiError};
+use super::fields::{Fields, Type};
 use super::json::{bytes, canonical, id, major, time, uuid};
 use crate::dto::payments::Payment;
 use crate::dto::risk::Risk;
@@ -14,7 +17,9 @@ use crate::http::compat;
 use crate::service::auth::customer_login::{self, authenticate_token};
 use crate::service::compat::offline_payments::{self, Batch, ReportedPayment};
 use crate::service::compat::tokens::{self, SpendReport, TokenOutcome};
-use crate::service::compat::{AppAccount, OFFLINE_LIFETIME, profile, summary};
+use crate::service::compat::{
+    AppAccount, OFFLINE_LIFETIME, import, legacy_sessions, profile, summary,
+};
 use crate::service::current_customer::CurrentCustomer;
 use crate::service::error::Problem;
 use crate::service::input::{QueryResult, query_params};
@@ -26,7 +31,7 @@ use axum::http::StatusCode;
 use axum::http::request::Parts;
 use axum::routing::{get, post};
 use axum::{Json, Router};
-use data_encoding::{BASE64URL_NOPAD, HEXLOWER};
+use data_encoding::HEXLOWER;
 use ed25519_dalek::{Signature, Signer, SigningKey, VerifyingKey};
 use hundi_api::counter::PaymentReviewState;
 use hundi_journal::account::CustomerId;
@@ -34,7 +39,7 @@ use hundi_ledger::money::Currency;
 use hundi_node::api::guard;
 use hundi_node::money::parse_currency;
 use hundi_risk::card::Score;
-use risk_report::{Feature, explanation, features, level, trust};
+use risk_report::{Feature, contribution, explanation, features, level, trust};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::sync::{Arc, LazyLock};
@@ -43,7 +48,7 @@ pub(super) fn routes() -> Router<Arc<Service>> {
     Router::new()
         .route("/", get(about))
         .route("/health", get(async || Json(json!({ "status": "healthy" }))))
-        .route("/docs", get(async || fastapi::docs_page(&DESCRIPTION)))
+        .route("/docs", get(async || super::api::docs_page(&DESCRIPTION)))
         .route("/openapi.json", get(async || Json(&*DESCRIPTION)))
         .route("/api/admin/seed", post(seed))
         .route("/api/public-key", get(public_key))
@@ -71,8 +76,6 @@ static DESCRIPTION: LazyLock<Value> =
 
 pub(crate) const CURRENCY: &str = "INR";
 const PASSWORD_CHARS_MIN: usize = 6;
-/// Prefix of every session token: the encoded JWT header `{"alg":"HS256","typ":"JWT"}`.
-const JWT: &str = "eyJhbGciOiJIUzI1NiIsInR5cCI6IkpXVCJ9.";
 /// Maximum number of payments shown on a dashboard and in the list of incoming payments,
 /// respectively.
 const LISTED_MAX: (usize, usize) = (20, 500);
@@ -93,12 +96,24 @@ impl FromRequestParts<Arc<Service>> for User {
     async fn from_request_parts(head: &mut Parts, app: &Arc<Service>) -> Result<Self, ApiError> {
         let unknown = |detail| ApiError::new(StatusCode::UNAUTHORIZED, detail);
         let token = guard::bearer(&head.headers).ok_or_else(|| unknown("Not authenticated"))?;
-        match authenticate_token(app, Some(token).filter(|it| it.starts_with(JWT))).await {
-            Err(problem) if !problem.is_server_error() => {
-                Err(unknown("Could not validate credentials"))
-            }
-            me => Ok(Self(me?)),
+        let session = Some(token).filter(|it| it.starts_with(JWT));
+        let mut me = authenticate_token(app, session).await;
+        if session.is_some() && me.as_ref().is_err_and(|it| !it.is_server_error()) {
+            legacy_sessions::carry_over(app, token).await?;
+            me = authenticate_token(app, session).await;
         }
+        let me = match me {
+            Err(problem) if problem.is_server_error() => return Err(problem.into()),
+            // The app shows this error only for an online payment.
+            Err(_) if session.is_some() && head.uri.path() == "/api/payments/online" => {
+                return Err(unknown("Could not validate credentials. Log out, then log in again"));
+            }
+            Err(_) => return Err(unknown("Could not validate credentials")),
+            Ok(me) => me,
+        };
+        // A full disk must not stop reads.
+        drop(legacy_sessions::extend(app, token).await);
+        Ok(Self(me))
     }
 }
 
@@ -134,6 +149,7 @@ async fn register(State(app): App, body: Fields) -> Reply {
         phone: body.text("phone").to_owned(),
         currency: parse_currency(CURRENCY).map_err(Problem::internal)?,
         is_shop: body.text("role") == "merchant",
+        has_demo_balance: body.text("role") != "merchant",
         password: body.text("password").to_owned(),
         password_chars_min: PASSWORD_CHARS_MIN,
     };
@@ -146,17 +162,9 @@ async fn login(State(app): App, body: Fields) -> Reply {
     start_session(&app, customer_login::authenticate_password(&app, email, password).await?).await
 }
 
-/// Starts a revocable session. The token looks like a JWT, but its signature is a random secret.
 async fn start_session(app: &Service, holder: Holder) -> Reply {
-    let ends = app.clock.now() + OFFLINE_LIFETIME;
-    let claims = json!({ "sub": uuid(&holder.id), "exp": ends }).to_string();
-    let secret = blake3::hash(secret()?.as_bytes());
-    let token = format!(
-        "{JWT}{}.{}",
-        BASE64URL_NOPAD.encode(claims.as_bytes()),
-        BASE64URL_NOPAD.encode(secret.as_bytes())
-    );
-    let me = customer_login::start_session(app, holder.key(), &token, ends).await?;
+    let (subject, lifetime) = (uuid(&holder.id), legacy_sessions::IDLE_LIFETIME);
+    let (token, me) = auth::start_session(app, &holder, &subject, lifetime).await?;
     Ok(Json(
         json!({ "access_token": token, "token_type": "bearer", "user": UserView::load(app, &me).await?.user() }),
     ))
@@ -181,9 +189,9 @@ async fn device_key(State(app): App, User(me): User, body: Fields) -> Reply {
 }
 
 async fn offline_limit(State(app): App, User(me): User) -> Reply {
-    let (limit, risk) = service::compat::limit(&app, &me).await?;
+    let (purse, risk) = service::compat::advertise(&app, &me).await?;
     Ok(Json(
-        json!({ "limit": major(limit, service::compat::currency(&me)?), "expiry": time(app.clock.now() + OFFLINE_LIFETIME), "risk_score": risk.score }),
+        json!({ "limit": major(purse.limit(&risk), purse.currency), "expiry": time(app.clock.now() + OFFLINE_LIFETIME), "risk_score": risk.score }),
     ))
 }
 
@@ -226,7 +234,7 @@ async fn request_tokens(State(app): App, User(me): User, body: Fields) -> Reply 
         "tokens": issued.iter().map(|token| signed(token, it.purse.currency, &key)).collect::<Value>(),
         "offline_limit": limit, "offline_limit_remaining": limit,
         "public_key": public_hex(&key), "risk_score": it.risk.score,
-        "risk_factors": features(&it.risk).map(|(name, _, points)| (name, f64::from(points))).into_iter().collect::<Value>(),
+        "risk_factors": features(&it.risk).map(|(name, _, points)| (name, contribution(points))).into_iter().collect::<Value>(),
     })))
 }
 
@@ -287,11 +295,7 @@ async fn sync_tokens(State(app): App, User(me): User, body: Fields) -> Reply {
             // Leave a temporarily failed transaction out of the response, so that the app retries
             // it. The app would treat any reported status as final.
             Err(problem) if service::compat::is_retryable(&problem) => continue,
-            Err(problem)
-                if ["held", "disputed", "refused-by-rule"]
-                    .iter()
-                    .any(|it| problem.has_code(it)) =>
-            {
+            Err(problem) if problem.has_code("held") || problem.has_code("disputed") => {
                 ("fraud_flagged", format!("Transaction flagged: {}", problem.to_dto().detail))
             }
             Err(problem) => ("failed", map_error(&problem).1),
@@ -326,6 +330,9 @@ async fn redeem(
     };
     let signature = bytes(item.text("signature")).map(|it| Signature::from_bytes(&it));
     let is_signed = |token: &Token| {
+        if token.key == import::signature_hash(item.text("signature")) {
+            return true;
+        }
         let (key, text) =
             (VerifyingKey::from_bytes(&token.key).ok(), canonical(&token_json(token, currency)));
         key.zip(signature)
@@ -351,7 +358,8 @@ async fn sync_blobs(State(app): App, User(me): User, body: Fields) -> Reply {
         let id = blob.text("id");
         results.push(json!({ "id": id, "status": status, "message": message, "reason": message }));
     }
-    let limit = major(service::compat::limit(&app, &me).await?.0, service::compat::currency(&me)?);
+    let (purse, risk) = service::compat::advertise(&app, &me).await?;
+    let limit = major(purse.limit(&risk), purse.currency);
     Ok(Json(
         json!({ "results": results, "new_offline_limit": limit, "limit_expiry": time(app.clock.now() + OFFLINE_LIFETIME) }),
     ))
@@ -494,12 +502,8 @@ struct UserView {
 
 impl UserView {
     async fn load(app: &Service, me: &CurrentCustomer) -> Result<Self, Problem> {
-        let purse = AppAccount::load(app, me).await?;
-        Ok(Self {
-            risk: service::compat::score(app, me).await?,
-            shown: profile::show(app, me, &purse).await?,
-            purse,
-        })
+        let (purse, risk) = service::compat::advertise(app, me).await?;
+        Ok(Self { risk, shown: profile::show(app, me, &purse).await?, purse })
     }
 
     fn major(&self, minor: u64) -> Value {

@@ -77,6 +77,7 @@ pub(crate) fn admin_scopes((is_change, path): Route) -> RequiredScopes {
     match (is_change, of, path) {
         (_, "change-requests" | "deeds", _)
         | (_, "keys" | "passkeys" | "backup" | "staff" | "logins" | "me" | "resume", _)
+        | (_, "imports", _)
         | (
             _,
             _,

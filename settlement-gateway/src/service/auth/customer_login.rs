@@ -42,7 +42,8 @@ pub(crate) async fn authenticate_password(
         Ok((holder, hash.flatten()))
     });
     let (holder, hash) = known.await?;
-    let is_valid = app.state.passwords.verify(password, hash).await?;
+    let imported = hash.clone().filter(|it| passwords::is_importable(it));
+    let is_valid = app.state.passwords.verify(password.clone(), hash).await?;
     let wrong = || {
         let detail = if name.starts_with("email:") {
             "the e-mail address or the password is wrong"
@@ -53,6 +54,12 @@ pub(crate) async fn authenticate_password(
     };
     let holder = holder.filter(|_| is_valid).ok_or_else(wrong)?;
     passwords::reset_attempts(app, &name).await?;
+    if let Some(old) = imported
+        && let Ok(new) = app.state.passwords.hash_with_min_length(password, 0).await
+    {
+        let who = holder.key();
+        app.with_db(move |db| logins::rehash(db, &who, &old, &new)).await?;
+    }
     Ok(holder)
 }
 

@@ -81,6 +81,11 @@ impl Hasher {
     }
 }
 
+/// Whether this is a bcrypt hash that can be verified in about a second. Only imports store those.
+pub(crate) fn is_importable(hash: &str) -> bool {
+    hash.parse::<bcrypt::HashParts>().is_ok_and(|it| (4..=14).contains(&it.get_cost()))
+}
+
 /// Normalises a password to NFC. Keyboards may encode é or क़ as one code point or two.
 fn normalise(password: &str) -> String {
     password.nfc().collect()
@@ -96,6 +101,9 @@ impl Passwords {
     ) -> Result<bool, Problem> {
         let hasher = self.hasher.clone();
         let verify = move || {
+            if let Some(imported) = hash.as_deref().filter(|it| is_importable(it)) {
+                return Ok(bcrypt::verify(&password, imported).unwrap_or(false));
+            }
             let hash = hash.as_deref().and_then(|hash| PasswordHash::new(hash).ok());
             // Also try the unnormalised form, which earlier releases hashed.
             let mut spellings = vec![normalise(&password), password];

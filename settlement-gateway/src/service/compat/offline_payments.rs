@@ -3,14 +3,17 @@
 //! stored as a claim until the payer confirms it.
 
 use super::{
-    AppAccount, CONFIRMATION_TIMEOUT, add_offline_spending, check_credited, is_retryable,
-    load_owner, lock_account, pay, reference, score,
+    AppAccount, CONFIRMATION_TIMEOUT, add_offline_spending, check_credited, check_not_halted,
+    defer, derive_id, import, is_retryable, load_owner, lock_account, not_yours, pay, reference,
+    score,
 };
 use crate::base::payment_id::PaymentId;
-use crate::service::current_customer::{CurrentCustomer, Customer};
+use crate::service::accounts::manage;
+use crate::service::current_customer::{CurrentCustomer, Customer, find_open_account};
 use crate::service::error::Problem;
 use crate::service::payments::kyc_limits;
 use crate::service::posting::lookup;
+use crate::service::posting::review_holds::is_review;
 use crate::service::posting::transfer::insufficient_funds;
 use crate::service::{Service, random};
 use crate::storage::db::compat::{
@@ -19,7 +22,7 @@ use crate::storage::db::compat::{
 use crate::storage::db::logins;
 use blake3::Hash;
 use ed25519_dalek::{Signature, VerifyingKey};
-use hundi_api::counter::Payment;
+use hundi_api::counter::{Payment, PaymentReviewState};
 use hundi_journal::account::CustomerId;
 use hundi_node::money::show;
 use hundi_risk::life::YEAR;
@@ -107,6 +110,7 @@ pub(crate) async fn settle(
     batch: &mut Batch,
 ) -> Result<bool, Problem> {
     let ReportedPayment { payer: from, payee, minor, .. } = *payment;
+    check_not_halted(app).await?;
     let is_own = me.owns(&from);
     let payer = if is_own { Some(Arc::clone(me)) } else { load_owner(app, from).await? };
     let payer = payer.ok_or_else(|| {
@@ -119,12 +123,12 @@ pub(crate) async fn settle(
         None => is_own,
     };
     if !is_authorised && !me.owns(&payee) {
-        let detail = if is_own {
-            "this payment was not signed by any of your phones"
-        } else {
-            "only the payer or payee can submit a payment"
-        };
-        return Err(Problem::forbidden(detail).with_code("not-yours"));
+        let unsigned = Problem::forbidden("this payment was not signed by any of your phones");
+        return Err(if is_own { unsigned } else { not_yours() });
+    }
+    if let Some(used) = import::used_nonce(app, from, &payment.key).await? {
+        let is_same = used.minor == minor && used.payee == Some(payee.0);
+        return is_same.then_some(false).ok_or_else(nonce_used);
     }
     let mut hasher = blake3::Hasher::new_derive_key("hundi 2026 promise of an app");
     hasher.update(&from.0).update(&payee.0).update(&minor.to_le_bytes());
@@ -133,31 +137,32 @@ pub(crate) async fn settle(
     let own = reference(&payer, &payment.key)?;
     // If one payment arrives under two idempotency keys, even at different gateways, the first one
     // stored wins.
-    let stored = app.with_db(move |db| match OFFLINE_PAYMENTS.get(db, &id)? {
+    let stored = app.with_db_at(move |db, now| match OFFLINE_PAYMENTS.get(db, &id)? {
         None if is_authorised => OFFLINE_PAYMENTS
             .add(
                 db,
                 &id,
                 Some(from.0),
-                OfflinePaymentRecord { reference: own, refused: None, paid_by: None },
+                OfflinePaymentRecord {
+                    reference: own,
+                    refused: None,
+                    paid_by: None,
+                    submitted: Some(now),
+                },
             )
             .map(Some),
         stored => Ok(stored),
     });
     let stored = stored.await?;
-    let reference = stored.as_ref().map_or(own, |it| it.reference);
-    let done = match (lookup::find_posted(app, reference).await?, stored) {
-        (Some(_), stored) => {
-            let paid = lookup::read(app, PaymentId(reference)).await?;
+    let (reference, posted) =
+        find_attempt(app, stored.as_ref().map_or(own, |it| it.reference)).await?;
+    let done = match (posted, stored) {
+        (Some(paid), stored) => {
             // A payment with this idempotency key (the app's nonce) is already posted. Succeed only
             // if it is the same payment, so that the payee cannot mistake an old one for new money.
             let is_same =
                 paid.to == payee.to_string() && paid.amount_minor == minor && stored.is_some();
-            let other = || {
-                Problem::conflict("this nonce was already used for another payment")
-                    .with_code("key-used")
-            };
-            if is_same { check_credited(&paid).map(|()| false) } else { Err(other()) }
+            if is_same { check_credited(&paid).map(|()| false) } else { Err(nonce_used()) }
         }
         // A payment that was rejected once stays rejected: the payee may since have collected the
         // money another way, and would be paid twice.
@@ -170,9 +175,9 @@ pub(crate) async fn settle(
             Err(Problem::conflict("this payment was rejected when the payer submitted it"))
         }
         (None, Some(stored)) if is_authorised => {
-            match pay_within_limit(app, &payer, payment, reference, batch.entry(from).or_default())
-                .await
-            {
+            let total = batch.entry(from).or_default();
+            let deadline = stored.submitted.map_or(u64::MAX, |at| at + CONFIRMATION_TIMEOUT);
+            match pay_within_limit(app, &payer, payment, reference, total).await {
                 Ok(paid) => {
                     let is_first = record_outcome(app, id, stored, None).await?;
                     if is_first {
@@ -180,8 +185,13 @@ pub(crate) async fn settle(
                     }
                     check_credited(&paid).map(|()| is_first)
                 }
-                Err(refused) if is_retryable(&refused) => Err(refused),
+                Err(refused) if refused.is_server_error() => Err(refused),
+                Err(refused) if is_retryable(&refused) && app.clock.now() < deadline => {
+                    Err(refused)
+                }
                 Err(refused) => {
+                    let refused =
+                        if is_retryable(&refused) { refused.with_code("overdue") } else { refused };
                     record_outcome(app, id, stored, Some(refused.to_dto().code.unwrap_or_default()))
                         .await
                         .and(Err(refused))
@@ -195,6 +205,38 @@ pub(crate) async fn settle(
             .await?;
     }
     done
+}
+
+fn nonce_used() -> Problem {
+    Problem::conflict("this nonce was already used for another payment").with_code("key-used")
+}
+
+/// Returns the reference under which to make a payment, and the payment if it is posted. One that
+/// was returned because nobody reviewed it in time is made again, under a derived reference.
+async fn find_attempt(
+    app: &Service,
+    mut reference: [u8; 16],
+) -> Result<([u8; 16], Option<Payment>), Problem> {
+    while lookup::find_posted(app, reference).await?.is_some() {
+        let paid = lookup::read(app, PaymentId(reference)).await?;
+        if paid.review.as_ref().is_none_or(|it| it.state != PaymentReviewState::Expired) {
+            return Ok((reference, Some(paid)));
+        }
+        reference = derive_id("hundi 2026 repeated payment of an app", &reference);
+    }
+    Ok((reference, None))
+}
+
+/// Returns the account's money that is under review, or on a phone with the native wallet, and so
+/// may return to it.
+async fn funds_away(app: &Service, account: CustomerId) -> Result<u64, Problem> {
+    let Some(row) = find_open_account(app, account).await? else { return Ok(0) };
+    let read = app.bank.ask(move |bank| {
+        let held = bank.holds_of(account).filter(|it| is_review(it) && it.terms.owner == account);
+        let held = held.filter_map(|it| it.terms.total()).map(|it| it.minor());
+        held.sum::<u64>() + manage::render(bank, &account, &row).reserved_minor
+    });
+    Ok(read.await?)
 }
 
 /// Records that an offline payment was settled or rejected. Returns whether this call was the first
@@ -224,9 +266,10 @@ async fn pay_within_limit(
     kyc_limits::check_can_pay(app, payer, from).await?;
     let app_account = AppAccount::load_account(app, payer, from).await?;
     if minor > app_account.balance() {
-        return Err(insufficient_funds());
+        let may_return = minor <= app_account.balance() + funds_away(app, from).await?;
+        return Err(insufficient_funds().with_code(if may_return { "not-yet" } else { "funds" }));
     }
-    let advertised_limit = app_account.profile.told.at(app.clock.now());
+    let advertised_limit = app_account.profile.advertised_limit(app.clock.now());
     if *batch_total + minor > advertised_limit {
         let limit = score(app, payer).await?.allowed_minor.max(advertised_limit);
         let above = format!("more than the offline limit of {}", show(limit, app_account.currency));
@@ -252,7 +295,10 @@ async fn pay_within_limit(
             None,
         )
         .await?;
-    let paid = pay(app, payer, reference, (from, payee), minor).await?;
+    // An honest phone stays within a limit that it was told.
+    let is_honest = minor <= advertised_limit.max(app_account.payment_max);
+    let paid = pay(app, payer, reference, (from, payee), minor).await;
+    let paid = paid.map_err(|refused| if is_honest { defer(refused) } else { refused })?;
     *batch_total += minor;
     Ok(paid)
 }

@@ -17,8 +17,7 @@ use hundi_journal::account::CustomerId;
 use hundi_journal::input::{Input, Operation, OperationKind};
 use hundi_ledger::money::Currency;
 
-/// Sandbox defaults: the KYC tier of new customers, and the opening balance of non-merchants in
-/// major units.
+/// Sandbox defaults: the KYC tier of new customers, and the opening balance in major units.
 const SANDBOX_DEFAULTS: (u8, u32) = (1, 10_000);
 
 /// A sign-up request from a legacy app.
@@ -29,6 +28,8 @@ pub(crate) struct AppSignUp {
     pub(crate) phone: String,
     pub(crate) currency: Currency,
     pub(crate) is_shop: bool,
+    /// Whether the sandbox credits an opening balance.
+    pub(crate) has_demo_balance: bool,
     pub(crate) password: String,
     /// Minimum password length for this app, in characters.
     pub(crate) password_chars_min: usize,
@@ -46,7 +47,7 @@ pub(crate) struct ProfileView {
     pub(crate) since: u64,
 }
 
-fn phone(app: &Service, text: &str) -> Result<String, Problem> {
+pub(super) fn phone(app: &Service, text: &str) -> Result<String, Problem> {
     if text.trim().is_empty() {
         return Ok(String::new());
     }
@@ -61,7 +62,7 @@ fn phone_taken() -> Problem {
     Problem::conflict("this phone number is already registered").with_code("phone-taken")
 }
 
-fn email_taken() -> Problem {
+pub(super) fn email_taken() -> Problem {
     Problem::conflict("this e-mail address is already registered").with_code("email-taken")
 }
 
@@ -110,7 +111,7 @@ pub(crate) async fn sign_up(app: &Service, new: AppSignUp) -> Result<Holder, Pro
     // worst an unused account, never a login without one.
     app.with_db(move |db| db.name(&[(customer, AccountRow { name, currency })])).await?;
     app.bank.handle(vec![Input::OpenCustomer { customer }]).await?;
-    if rules.is_sandbox && !is_shop {
+    if rules.is_sandbox && new.has_demo_balance {
         let amount = amount(kyc_limits::to_minor_units(SANDBOX_DEFAULTS.1, currency))?;
         let gift = Operation {
             kind: OperationKind::Fund(customer),

@@ -10,7 +10,8 @@
 
 use super::{
     AppAccount, CONFIRMATION_TIMEOUT, GRACE, OFFLINE_LIFETIME, add_offline_spending,
-    check_credited, check_offline_eligible, load_owner, lock_account, pay,
+    check_credited, check_not_halted, check_offline_eligible, defer, import, load_owner,
+    lock_account, not_yours, pay,
 };
 use crate::base::payment_id::PaymentId;
 use crate::dto::risk::Risk;
@@ -283,15 +284,13 @@ pub(crate) async fn redeem(
     spent: &SpendReport,
     is_signed: impl Fn(&Token) -> bool,
 ) -> Result<TokenOutcome, Problem> {
-    // While the ledger is halted, as after restoring an old backup, a valid token may be missing.
-    // Return a retryable error, because legacy apps never resubmit a rejected payment.
-    if app.bank.ask(|bank| bank.fault().is_some()).await? {
-        return Err(refused("stopped", "payments are temporarily unavailable: try again later"));
-    }
+    check_not_halted(app).await?;
     let unknown = || refused("no-token", "this token is unknown or no longer on record");
     let id = spent.token.ok_or_else(unknown)?;
-    let account =
-        CustomerId(app.with_db(move |db| TOKENS.get(db, &id)).await?.ok_or_else(unknown)?.account);
+    let Some(stored) = app.with_db(move |db| TOKENS.get(db, &id)).await? else {
+        return check_imported(app, me, spent).await?.ok_or_else(unknown);
+    };
+    let account = CustomerId(stored.account);
     let _guard = lock_account(app, account).await;
     let payer = load_owner(app, account).await?.ok_or_else(unknown)?;
     let app_account = AppAccount::load_account(app, &payer, account).await?;
@@ -302,7 +301,7 @@ pub(crate) async fn redeem(
         return Err(refused("token-forged", "this token does not match the one the bank signed"));
     }
     if !me.owns(&account) && spent.payee.is_none_or(|it| !me.owns(&it)) {
-        return Err(refused("not-yours", "only the payer or payee can submit a payment"));
+        return Err(not_yours());
     }
     if !is_own {
         return Err(token_used_error());
@@ -332,6 +331,20 @@ pub(crate) async fn redeem(
             .ok_or_else(token_used_error),
         (None, None) => report(app, (&payer, &app_account), token, spent.minor).await,
     }
+}
+
+/// Handles a token that was spent at the server from which this bank has imported its users.
+async fn check_imported(
+    app: &Service,
+    me: &Customer,
+    spent: &SpendReport,
+) -> Result<Option<TokenOutcome>, Problem> {
+    let Some((payer, nonce)) = spent.payer.zip(spent.nonce) else { return Ok(None) };
+    let used = import::used_nonce(app, payer, &PaymentId(nonce).to_string()).await?;
+    let Some(import::UsedNonce { payee, minor }) = used else { return Ok(None) };
+    let is_party = me.owns(&payer) || payee.is_some_and(|it| me.owns(&CustomerId(it)));
+    let is_same = is_party && minor == spent.minor;
+    is_same.then_some(Some(TokenOutcome::Duplicate)).ok_or_else(token_used_error)
 }
 
 /// Records the payer's report of a spent token. If the token reserve cannot cover what payees are
@@ -403,8 +416,9 @@ async fn pay_token(
         }
         app_account.cover.release(app, token.id, (minor, keep), None).await?;
         let paid = pay(app, payer, token.id, (from, to), minor).await;
-        has_arrived =
-            check_credited(&paid.map_err(|it| if it.has_code("funds") { short() } else { it })?);
+        has_arrived = check_credited(
+            &paid.map_err(|it| if it.has_code("funds") { short() } else { defer(it) })?,
+        );
     }
     record_spent(app, token, is_by_payer.then_some(minor), true).await?;
     if token.reported.is_none() {

@@ -20,7 +20,9 @@ use crate::service::safety::recovery_records::{self, Access, Fact};
 use crate::service::vouchers::cover;
 use crate::service::{Service, parse, random, secret, validate};
 use crate::storage::db::holders::{self, Holder, Phone, State as HolderState};
-use crate::storage::db::{Database, customer_details, guardians, if_migrated, logins, revocations};
+use crate::storage::db::{
+    Database, collections, customer_details, guardians, if_migrated, logins, revocations,
+};
 use crate::storage::journal::{AccountRow, StoreError};
 use hundi_journal::account::CustomerId;
 use hundi_journal::input::Input;
@@ -289,6 +291,11 @@ async fn approve(Call { app, at: id, .. }: Call, body: Tier) -> Result<HolderLin
     recovery_records::record(&app, Fact::Tier { holder: number, tier }).await?;
     app.state.invalidate_caches();
     app.bank.handle(vec![Input::OpenCustomer { customer }]).await?;
+    if app.public_url.is_none() {
+        // Only a compatibility API takes applications then, and its users need no password.
+        let (id, bank) = (customer.to_string(), app.state.bank_name.clone());
+        return Ok(HolderLink { holder: id.clone(), account: id, bank, url: None, ends: None });
+    }
     issue_password_link(&app, holder).await
 }
 
@@ -298,7 +305,14 @@ async fn decline(Call { app, at: id, .. }: Call) -> Result<Holders, Problem> {
     if holder.state != HolderState::Applied {
         return Err(Problem::conflict(format!("{} is already a customer", holder.name)));
     }
-    app.with_db(move |db| holders::delete(db, &holder.id)).await?;
+    app.with_db(move |db| {
+        // An application through a compatibility API has an e-mail address.
+        if db.account(&CustomerId(holder.id))?.is_none() {
+            collections::erase(db, &holder.id)?;
+        }
+        holders::delete(db, &holder.id)
+    })
+    .await?;
     show_all(&app, HolderFilter::default()).await
 }
 

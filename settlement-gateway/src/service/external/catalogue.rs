@@ -1,4 +1,5 @@
-//! The providers' lists of banks and of airtime services, cached for an hour.
+//! The providers' lists of banks and of airtime services, cached for an hour, and their look-up
+//! of a bank account's owner.
 
 use super::{quotes, rails};
 use crate::config::rails::Rail;
@@ -10,6 +11,7 @@ use crate::service::command::find;
 use crate::service::current_customer::{Call, Command};
 use crate::service::error::Problem;
 use hundi_ledger::money::Currency;
+use hundi_node::money::plain_digit;
 use hundi_rails::{Adapter, Bank, CallError, Service as MobileService};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -22,6 +24,8 @@ pub(super) fn commands() -> Vec<Command> {
 }
 
 const FRESH_SECONDS: u64 = 3_600;
+/// The length of the longest IBAN.
+const ACCOUNT_CHARS_MAX: usize = 34;
 
 /// Lists by rail and currency, with the time of their download.
 type Cache<T> = Mutex<BTreeMap<(String, Currency), (u64, Arc<Vec<T>>)>>;
@@ -77,10 +81,16 @@ async fn list_banks(
     Call { app, by, .. }: Call,
     query: CatalogueQuery,
 ) -> Result<PayoutBanks, Problem> {
-    let currency = by.account(query.account.as_deref())?.1.currency;
+    payout_banks(&app, by.account(query.account.as_deref())?.1.currency).await
+}
+
+pub(crate) async fn payout_banks(
+    app: &Service,
+    currency: Currency,
+) -> Result<PayoutBanks, Problem> {
     let mut list = Err(rails::unavailable());
-    for rail in quotes::usable_rails(&app, "withdrawal", currency).await? {
-        list = banks(&app, rail, currency).await;
+    for rail in quotes::usable_rails(app, "withdrawal", currency).await? {
+        list = banks(app, rail, currency).await;
         if list.is_ok() {
             break;
         }
@@ -95,9 +105,15 @@ async fn list_services(
     Call { app, by, .. }: Call,
     query: CatalogueQuery,
 ) -> Result<AirtimeServices, Problem> {
-    let currency = by.account(query.account.as_deref())?.1.currency;
-    let usable = quotes::usable_rails(&app, "airtime", currency).await?;
-    let list = services(&app, usable.first().ok_or_else(rails::unavailable)?, currency).await?;
+    airtime_services(&app, by.account(query.account.as_deref())?.1.currency).await
+}
+
+pub(crate) async fn airtime_services(
+    app: &Service,
+    currency: Currency,
+) -> Result<AirtimeServices, Problem> {
+    let usable = quotes::usable_rails(app, "airtime", currency).await?;
+    let list = services(app, usable.first().ok_or_else(rails::unavailable)?, currency).await?;
     let service = |it: MobileService| AirtimeService {
         id: it.id,
         name: it.name,
@@ -111,4 +127,54 @@ async fn list_services(
         currency: currency.code(),
         services: list.iter().cloned().map(service).collect(),
     })
+}
+
+pub(super) fn parse_account_number(text: &str) -> Result<String, Problem> {
+    let typed = hundi_node::pasted::pasted(text);
+    let account: String =
+        typed.chars().filter(|it| !it.is_whitespace() && *it != '-').map(plain_digit).collect();
+    if !(1..=ACCOUNT_CHARS_MAX).contains(&account.len())
+        || !account.bytes().all(|it| it.is_ascii_alphanumeric())
+    {
+        let detail = "the account number must have only digits and letters: check it";
+        return Err(Problem::input(detail).with_code("no-bank-account"));
+    }
+    Ok(account)
+}
+
+/// Returns the names of an account's owner and of its bank.
+pub(super) async fn find_owner(
+    app: &Service,
+    (rail, currency): (&Rail, Currency),
+    code: &str,
+    account: &str,
+) -> Result<(String, String), Problem> {
+    let banks = banks(app, rail, currency).await?;
+    let bank = banks.iter().find(|it| it.code == code).ok_or_else(|| {
+        Problem::input("there is no bank with this code: choose one from the list")
+            .with_code("no-bank")
+    })?;
+    let (code, account) = (code.to_owned(), account.to_owned());
+    let owner = rails::look_up(app, &rail.name, move |it| it.account_name(&code, &account)).await;
+    let owner = owner.map_err(|error| {
+        tracing::warn!(rail = rail.name, %error, "cannot check a bank account");
+        rails::unavailable()
+    })?;
+    let owner = owner.ok_or_else(|| {
+        Problem::not_found(format!("{} has no account with this number: check it", bank.name))
+            .with_code("no-bank-account")
+    })?;
+    Ok((owner, bank.name.clone()))
+}
+
+/// Asks the preferred rail for the name on an account at another bank.
+pub(crate) async fn account_name(
+    app: &Service,
+    currency: Currency,
+    bank: &str,
+    account: &str,
+) -> Result<String, Problem> {
+    let usable = quotes::usable_rails(app, "withdrawal", currency).await?;
+    let rail = *usable.first().ok_or_else(rails::unavailable)?;
+    Ok(find_owner(app, (rail, currency), bank, &parse_account_number(account)?).await?.0)
 }

@@ -60,16 +60,55 @@ struct Candidate<'a> {
     destination: Destination,
 }
 
-pub(super) async fn create(
-    Call { app, by: me, .. }: Call,
-    body: NewQuote,
+pub(super) async fn create(call: Call, body: NewQuote) -> Result<QuoteResponse, Problem> {
+    let query = Query::new(&call, &body).await?;
+    store(&query, destinations::plan(&query).await?).await
+}
+
+/// Prices a payment to an account of this bank, for a compatibility API. The amount is in the
+/// currency of either account.
+pub(crate) async fn create_on_books(
+    call: Call,
+    [from, to]: [CustomerId; 2],
+    (currency, minor): (Currency, u64),
 ) -> Result<QuoteResponse, Problem> {
-    require_format(&app, toggles::FORMAT).await?;
-    app.cache.check_lookup_rate(&me.key)?;
-    let (account, row) = me.account(body.account.as_deref())?;
-    let query =
-        Query { app: &app, me: &me, body: &body, account: *account, currency: row.currency };
-    let quote = price(&query, destinations::plan(&query).await?).await?;
+    let body = json!({ "type": Kind::Qr, "account": from.to_string() });
+    let body = serde_json::from_value(body).map_err(Problem::internal)?;
+    let query = Query::new(&call, &body).await?;
+    let plan = query.on_books(to, minor, String::new()).await?;
+    let sell_minor = (plan.receive.0 != currency).then_some(minor);
+    if sell_minor.is_some() && query.currency != currency {
+        let detail = format!("neither the payer nor the payee has an account in {currency}");
+        return Err(Problem::conflict(detail).with_code("other-currency"));
+    }
+    store(&query, Plan { sell_minor, ..plan }).await
+}
+
+/// Returns the fee of the first rail that offers a service to the users of an e-wallet.
+pub(crate) fn fee(
+    app: &Service,
+    service: &str,
+    wallet: &str,
+    (currency, minor): (&str, u64),
+) -> Option<u64> {
+    let mut rails = app.rails.rails.iter();
+    Some(rails.find_map(|it| tariff(it, service, currency, Some(wallet)))?.fee(minor))
+}
+
+/// Returns a rail's tariff for a service, preferring one for the payer's e-wallet.
+fn tariff<'a>(
+    rail: &'a Rail,
+    service: &str,
+    currency: &str,
+    wallet: Option<&str>,
+) -> Option<&'a Tariff> {
+    let all = rail.tariffs.iter().filter(|it| it.service == service && it.currency == currency);
+    all.filter(|it| it.wallet.is_none() || it.wallet.as_deref() == wallet)
+        .max_by_key(|it| it.wallet.is_some())
+}
+
+async fn store(query: &Query<'_>, plan: Plan<'_>) -> Result<QuoteResponse, Problem> {
+    let (app, account, quote) = (query.app, query.account, price(query, plan).await?);
     let mut id = random()?;
     id[..5].copy_from_slice(&expiry_prefix(quote.expires_at));
     let insert = QUOTES.adding(&id, Some(account.0), &quote)?;
@@ -234,6 +273,13 @@ fn not_offered(service: &str, currency: Currency) -> Problem {
 }
 
 impl<'a> Query<'a> {
+    async fn new(Call { app, by: me, .. }: &'a Call, body: &'a NewQuote) -> Result<Self, Problem> {
+        require_format(app, toggles::FORMAT).await?;
+        app.cache.check_lookup_rate(&me.key)?;
+        let (account, row) = me.account(body.account.as_deref())?;
+        Ok(Self { app, me, body, account: *account, currency: row.currency })
+    }
+
     /// Chooses the rails for `minor`, given the services that reach the payee, best first.
     async fn candidates(
         &self,
@@ -251,12 +297,8 @@ impl<'a> Query<'a> {
                 .iter()
                 .filter(|it| body.rail.as_ref().is_none_or(|name| *name == it.name))
             {
-                let tariffs = rail.tariffs.iter().filter(|it| {
-                    (it.service == service && it.currency == currency.code())
-                        && (it.wallet.is_none() || it.wallet == wallet)
-                });
                 // A rail knows a payment by one reference, so it gets one attempt.
-                if let Some(tariff) = tariffs.max_by_key(|it| it.wallet.is_some())
+                if let Some(tariff) = tariff(rail, service, &currency.code(), wallet.as_deref())
                     && !all.iter().any(|it| it.rail.name == rail.name)
                 {
                     all.push(Candidate { rail, tariff, destination: destination.clone() });

@@ -65,7 +65,7 @@ pub(crate) async fn once(
 
 async fn run(app: &Service, request: KeyedRequest, work: Work) -> Result<Vec<u8>, Problem> {
     let (id, attempt) = (request.id, claim(app, request).await?);
-    let cipher = cipher(app, &attempt).await?;
+    let cipher = cipher(app, attempt.salt, attempt.sealing_key).await?;
     if let Some(stored) = attempt.response {
         let sealed = BASE64.decode(stored.as_bytes()).map_err(Problem::internal)?;
         return cipher.decrypt(&Nonce::default(), &*sealed).map_err(Problem::internal);
@@ -123,8 +123,12 @@ async fn claim(
     Err(Problem::conflict(detail).with_code("in-progress").with_retry_after(WAITS.1))
 }
 
-async fn cipher(app: &Service, attempt: &Attempt) -> Result<ChaCha20Poly1305, Problem> {
-    let Attempt { salt, sealing_key, .. } = *attempt;
+/// Derives a cipher for one message from the bank's key whose public half is `sealing_key`.
+pub(crate) async fn cipher(
+    app: &Service,
+    salt: [u8; 16],
+    sealing_key: [u8; 32],
+) -> Result<ChaCha20Poly1305, Problem> {
     with_keys(app, move |keys| {
         let key = keys.sealing.iter().find(|it| it.public().0 == sealing_key);
         let key = key.ok_or_else(|| {

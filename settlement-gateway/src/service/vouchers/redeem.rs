@@ -112,8 +112,8 @@ async fn capture(
             Ok(posted) => {
                 if let Some(login) = posted.and(by.by.clone()) {
                     let fields = json!({ "account": to.to_string(), "sheet": Number { sheet: sheet.sheet, place }.to_string(), "each_minor": sheet.each_minor });
-                    audit_log::record_completed(app, entry, login, "/v1/vouchers/take", &fields)
-                        .await?;
+                    let (entry, path) = ((entry, login), "/v1/vouchers/take");
+                    audit_log::record_completed(app, entry, path, &fields, String::new()).await?;
                 }
                 return Ok(Ok((to, posted.is_some())));
             }

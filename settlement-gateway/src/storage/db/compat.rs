@@ -40,12 +40,53 @@ pub(crate) struct Profile {
     /// The highest unexpired offline spending limit sent to the app. A phone that has not heard of
     /// a later, lower limit may still spend up to this one.
     pub(crate) told: ExpiringAmount,
+    /// Lower limits sent to the app that outlast `told`.
+    pub(crate) told_later: Vec<ExpiringAmount>,
     /// Amount paid offline since the app last received payment tokens. `offline_minor` is the
     /// lifetime total.
     pub(crate) used: ExpiringAmount,
     pub(crate) offline_minor: u64,
     /// Tokens issued up to this time are revoked, in Unix microseconds.
     pub(crate) revoked: u64,
+    pub(crate) imported: Option<Imported>,
+}
+
+impl Profile {
+    /// Returns the highest limit that the phone may still believe in.
+    pub(crate) fn advertised_limit(&self, now: u64) -> u64 {
+        self.told_later.iter().map(|it| it.at(now)).fold(self.told.at(now), u64::max)
+    }
+
+    /// Whether a limit of at least `limit` is on record for at least as long.
+    pub(crate) fn covers(&self, limit: ExpiringAmount) -> bool {
+        limit.minor <= self.advertised_limit(limit.until.saturating_sub(1))
+    }
+
+    /// Records a limit, and forgets those that no longer matter.
+    pub(crate) fn advertise(&mut self, limit: ExpiringAmount, now: u64) {
+        let mut all = std::mem::take(&mut self.told_later);
+        all.extend([self.told, limit]);
+        all.sort_by_key(|it| std::cmp::Reverse((it.minor, it.until)));
+        let mut until = now;
+        all.retain(|it| {
+            it.until > until && {
+                until = it.until;
+                true
+            }
+        });
+        let mut all = all.into_iter();
+        (self.told, self.told_later) = (all.next().unwrap_or_default(), all.collect());
+    }
+}
+
+/// A user's import from the legacy app's own server.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Imported {
+    /// The opening balance.
+    pub(crate) minor: u64,
+    pub(crate) at: u64,
+    /// Whether a login of the old server has been carried over.
+    pub(crate) has_session: bool,
 }
 
 /// A name or phone number that the customer entered in the app. It replaces the value on file at
@@ -96,6 +137,8 @@ pub(crate) struct OfflinePaymentRecord {
     /// A random nonce stored on settlement. Concurrent requests for this payment compare it with
     /// their own to learn which of them recorded the settlement.
     pub(crate) paid_by: Option<[u8; 16]>,
+    /// When the payer first submitted it. Older releases did not record this.
+    pub(crate) submitted: Option<u64>,
 }
 
 /// An offline payment that its payee has submitted but its payer has not.
@@ -194,10 +237,29 @@ pub(crate) fn sign_up(
     db.change(&all).map(drop)
 }
 
+/// Builds the statements that store an applicant with their details.
+pub(crate) fn application_stmts(
+    holder: &Holder,
+    details: &Details,
+) -> Result<Vec<SqlStatement>, StoreError> {
+    let details = customer_details::insert_stmts(holder.id, details)?;
+    Ok([holders::insert_stmt(holder)].into_iter().chain(details).collect())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use serde_json::{from_value, json};
+
+    #[test]
+    fn a_lower_limit_counts_after_a_higher_one_has_expired() {
+        let mut profile = Profile::default();
+        for (minor, until) in [(500, 10), (100, 18), (100, 20), (50, 15)] {
+            profile.advertise(ExpiringAmount { minor, until }, 1);
+        }
+        assert_eq!([9, 10, 19, 20].map(|now| profile.advertised_limit(now)), [500, 100, 100, 0]);
+        assert_eq!((profile.told.minor, profile.told_later.len()), (500, 1));
+    }
 
     #[test]
     fn drawers_are_read_as_the_first_release_with_apps_has_written_them() {

@@ -330,7 +330,7 @@ fn read(mut row: Columns) -> Option<Holder> {
     })
 }
 
-fn insert_stmt(new: &Holder) -> SqlStatement {
+pub(super) fn insert_stmt(new: &Holder) -> SqlStatement {
     let end = Phone::suffix_of(new.phone.as_str()).unwrap_or_default();
     let row = vec![
         new.id.into(),

@@ -51,6 +51,8 @@ const CHANGE: &str = "INSERT INTO password (hash, who) VALUES ($1, $2) \
      ON CONFLICT (who) DO UPDATE SET hash = excluded.hash";
 const LOG_IN: &str = "INSERT INTO login (token, who, began, ends) VALUES ($1, $2, $3, $4) ON CONFLICT (token) DO NOTHING";
 const LOGGED_IN: &str = "SELECT who, ends FROM login WHERE token = $1 AND ends > $2";
+const EXTEND: &str = "UPDATE login SET ends = $1 WHERE token = $2";
+const REHASH: &str = "UPDATE password SET hash = $1 WHERE who = $2 AND hash = $3";
 const LOG_OUT: &str = "DELETE FROM login WHERE token = $1";
 const LOG_OUT_EVERYWHERE: &str = "DELETE FROM login WHERE who = $1 OR ends <= $2";
 const LOG_OUT_OTHERS: &str = "DELETE FROM login WHERE who = $1 AND token <> $2";
@@ -147,6 +149,16 @@ pub(crate) fn find_session(
     let found = db.select(&(LOGGED_IN, vec![(*token.as_bytes()).into(), now.into()]))?;
     let read = |mut row: Columns| Some((row.text()?, row.number()?));
     Ok(found.into_iter().next().and_then(read))
+}
+
+/// Moves a session's expiry time, unless it was revoked.
+pub(crate) fn extend(db: &dyn Database, token: Hash, ends: u64) -> Result<(), StoreError> {
+    db.change(&[(EXTEND, vec![ends.into(), (*token.as_bytes()).into()])]).map(drop)
+}
+
+/// Replaces a password's hash, unless the password has changed meanwhile.
+pub(crate) fn rehash(db: &dyn Database, who: &str, old: &str, new: &str) -> Result<(), StoreError> {
+    db.change(&[(REHASH, vec![new.into(), who.into(), old.into()])]).map(drop)
 }
 
 /// Revokes one session.

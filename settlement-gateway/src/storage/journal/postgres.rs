@@ -16,6 +16,7 @@ mod connection;
 mod cursors;
 mod db;
 mod event_index;
+pub mod foreign;
 mod rows;
 mod schema;
 mod snapshots;

@@ -39,7 +39,7 @@ async fn a_code_is_named_and_paid_across_wallets_and_currencies() {
         let tng = code(Scheme::Tng, "M456", 100);
         assert_eq!(
             [fee(&boost, Value::Null), fee(&boost, json!("boost")), fee(&tng, json!("Boost"))],
-            [10, 5, 12]
+            [12, 5, 10]
         );
         assert_eq!(
             siti.refusal(&json!({ "type": "qr", "code": boost, "amount_minor": 1 })),

@@ -10,7 +10,7 @@ mod faults;
 mod oracle;
 mod races;
 mod recovery;
-mod site;
+pub mod site;
 
 use crate::events::text;
 use crate::gateway::advance;

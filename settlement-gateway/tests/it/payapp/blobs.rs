@@ -14,7 +14,7 @@ async fn nobody_spends_the_money_of_another_or_pays_twice() {
         let (asha, bob, shop) = (bank.user("asha", 1_000), bank.user("bob", 10), bank.shop("chai"));
         assert!(bob.sync(&asha.blob(&bob, 77.0)).starts_with("pending"));
         let blob = asha.blob(&shop, 100.0);
-        assert_eq!(bob.sync(&blob), "rejected: Only the payer or payee can submit a payment");
+        assert_eq!(bob.sync(&blob), "pending: Waiting for the payer or payee to log in");
         // A claim under the payer's nonce spoils nothing.
         assert!(shop.sync(&with(&blob, "amount", 400)).starts_with("pending"));
         let all = std::thread::scope(|all| {
@@ -195,7 +195,7 @@ async fn a_claim_and_a_login_end_in_their_time() {
         assert!(shop.sync(&blob).starts_with("rejected: The payer did not confirm"));
         assert_eq!(asha.sync(&blob), "accepted: Settled");
 
-        crate::gateway::advance(&bank.staff, crate::gateway::DAY);
+        crate::gateway::advance(&bank.staff, 90 * crate::gateway::DAY);
         asha.refused("/api/auth/me", &Value::Null, 401, "Could not validate credentials");
     })
     .await;

@@ -24,7 +24,7 @@ async fn who_registers_is_logged_in_at_tier_0_without_money() {
         assert_eq!([&asha.get("/api/auth/me"), &asha.get("/api/auth/profile")], [user; 2]);
         let part = |at| serde_json::from_slice::<Value>(&BASE64URL_NOPAD.decode(asha.token.split('.').nth(at).unwrap().as_bytes()).unwrap()).unwrap();
         assert_eq!((&part(0)["alg"], part(1)), (&json!("HS256"), json!({ "sub": asha.id, "exp": part(1)["exp"] })));
-        assert!((80_000..=86_400).contains(&(part(1)["exp"].as_u64().unwrap() - crate::risk::now())));
+        assert!((89..=90).contains(&((part(1)["exp"].as_u64().unwrap() - crate::risk::now()) / 86_400)));
 
         bank.app.refused(REGISTER, &with(&body, "phone", Value::Null), 400, "Email already registered");
         let other = with(&body, "email", "ravi@example.org");

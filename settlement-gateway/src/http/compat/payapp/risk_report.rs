@@ -36,6 +36,12 @@ pub(crate) fn trust(risk: &Risk) -> f64 {
     Score::of(-points(risk, &[Input::DeviceDays, Input::Stopped])).number()
 }
 
+/// Converts points to their effect on a middling score. The app draws a full bar for 0.35.
+pub(crate) fn contribution(points: i32) -> f64 {
+    let thousandths = (points.unsigned_abs() * 5 / 2).min(350);
+    Score(u16::try_from(thousandths).unwrap_or_default()).number().copysign(points.into())
+}
+
 /// Maps the nine inputs of the bank's risk score to the seven risk features that payapp displays.
 pub(crate) fn features(risk: &Risk) -> [Feature; 7] {
     use Input::{DayPaid, Days, DeviceDays, Disputes, Flags, Mean, Payments, Stopped, Tier};

@@ -2,21 +2,18 @@
 
 use super::{Plan, Query, Way, check_range};
 use crate::base::account_number::AccountNumber;
-use crate::config::rails::Rail;
 use crate::dto::external::Kind;
 use crate::service::error::Problem;
 use crate::service::external::{catalogue, codes, driver, rails};
 use crate::service::validate;
 use crate::storage::db::holders::Phone;
 use hundi_ledger::money::{Amount, Currency};
-use hundi_node::money::{plain_digit, show};
+use hundi_node::money::show;
 use hundi_rails::Destination;
 
 const CHECKOUT_MINUTES: u32 = 30;
 /// The calling code of Nigeria, where the airtime provider sells, and the length of its numbers.
 const AIRTIME_COUNTRY: (u16, usize) = (234, 14);
-/// The length of the longest IBAN.
-const ACCOUNT_CHARS_MAX: usize = 34;
 
 pub(super) async fn plan<'a>(query: &Query<'a>) -> Result<Plan<'a>, Problem> {
     match query.body.kind {
@@ -86,21 +83,14 @@ async fn deposit<'a>(query: &Query<'a>) -> Result<Plan<'a>, Problem> {
 async fn withdrawal<'a>(query: &Query<'a>) -> Result<Plan<'a>, Problem> {
     let Query { body, currency, .. } = *query;
     let (receive, bank) = ((currency, amount(body.amount_minor)?), required(&body.bank, "bank")?);
-    let typed = hundi_node::pasted::pasted(required(&body.account_number, "account_number")?);
-    let account: String =
-        typed.chars().filter(|it| !it.is_whitespace() && *it != '-').map(plain_digit).collect();
-    if !(1..=ACCOUNT_CHARS_MAX).contains(&account.len())
-        || !account.bytes().all(|it| it.is_ascii_alphanumeric())
-    {
-        let detail = "the account number must have only digits and letters: check it";
-        return Err(Problem::input(detail).with_code("no-bank-account"));
-    }
+    let account =
+        catalogue::parse_account_number(required(&body.account_number, "account_number")?)?;
     let destination = Destination::BankAccount { bank: bank.to_owned(), account: account.clone() };
     let candidates =
         query.candidates("withdrawal", receive, vec![("withdrawal", destination)]).await?;
     let (mut confirmed, mut names, mut refusal) = (Vec::new(), None, None);
     for candidate in candidates {
-        match find_owner(query, candidate.rail, bank, &account).await {
+        match catalogue::find_owner(query.app, (candidate.rail, currency), bank, &account).await {
             // Bank codes differ between providers, so a fallback must name the same owner.
             Ok((owner, bank)) => {
                 if names.get_or_insert((owner.clone(), bank)).0.eq_ignore_ascii_case(&owner) {
@@ -113,32 +103,6 @@ async fn withdrawal<'a>(query: &Query<'a>) -> Result<Plan<'a>, Problem> {
     let (to_name, bank) = names.ok_or_else(|| refusal.unwrap_or_else(rails::unavailable))?;
     let (way, to_detail) = (Way::Rails(confirmed), format!("{bank} {account}"));
     Ok(Plan { receive, sell_minor: None, way, to_name, to_detail })
-}
-
-/// Returns the names of an account's owner and of its bank.
-async fn find_owner(
-    query: &Query<'_>,
-    rail: &Rail,
-    code: &str,
-    account: &str,
-) -> Result<(String, String), Problem> {
-    let banks = catalogue::banks(query.app, rail, query.currency).await?;
-    let bank = banks.iter().find(|it| it.code == code).ok_or_else(|| {
-        Problem::input("there is no bank with this code: choose one from the list")
-            .with_code("no-bank")
-    })?;
-    let (code, account) = (code.to_owned(), account.to_owned());
-    let owner =
-        rails::look_up(query.app, &rail.name, move |it| it.account_name(&code, &account)).await;
-    let owner = owner.map_err(|error| {
-        tracing::warn!(rail = rail.name, %error, "cannot check a bank account");
-        rails::unavailable()
-    })?;
-    let owner = owner.ok_or_else(|| {
-        Problem::not_found(format!("{} has no account with this number: check it", bank.name))
-            .with_code("no-bank-account")
-    })?;
-    Ok((owner, bank.name.clone()))
 }
 
 async fn airtime<'a>(query: &Query<'a>) -> Result<Plan<'a>, Problem> {

@@ -1,0 +1,148 @@
+//! The `import` command: sends payapp's data to the running gateway, and reconciles the totals.
+
+mod payapp;
+
+use clap::{Args, ValueEnum};
+use hundi_gateway::dto::imports::{ImportBatch, ImportOutcome, ImportStatus};
+use hundi_ledger::money::Currency;
+use hundi_node::client::Client;
+use hundi_node::command_line::{EXIT_REFUSED, Failure, Report, paragraph};
+use hundi_node::money::{parse_currency, show};
+use payapp::{Note, Source};
+use serde::Serialize;
+use serde_json::json;
+
+const PATH: &str = "/v1/imports/payapp";
+/// Below the admin API's limit on a body.
+const BATCH_BYTES_MAX: usize = 48 * 1024;
+const SECRET_VARIABLE: &str = "PAYAPP_SECRET_KEY";
+
+#[derive(Debug, Args)]
+pub(crate) struct ImportArgs {
+    /// The system that wrote the database.
+    system: System,
+    /// Its SQLite file, or a postgres:// URL. It is only read.
+    database: String,
+    /// Check every row and print the totals, but change nothing.
+    #[arg(long)]
+    dry_run: bool,
+    /// Import the good rows even if some are bad.
+    #[arg(long)]
+    skip_bad_rows: bool,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum System {
+    Payapp,
+}
+
+/// Sends rows in batches, and adds up the results.
+fn send<T: Serialize + Clone>(
+    client: &Client,
+    rows: &[T],
+    batch: impl Fn(Vec<T>) -> ImportBatch,
+) -> Result<ImportOutcome, Failure> {
+    let (mut total, mut rows) = (ImportOutcome::default(), rows.iter().peekable());
+    while rows.peek().is_some() {
+        let (mut part, mut bytes) = (Vec::new(), 0);
+        while let Some(row) = rows.next_if(|row| {
+            bytes += json!(row).to_string().len() + 1;
+            bytes <= BATCH_BYTES_MAX || part.is_empty()
+        }) {
+            part.push(row.clone());
+        }
+        let done: ImportOutcome = client.post(PATH, &batch(part)).map_err(|error| {
+            super::with_retry_advice(error.into(), "run the same command again to resume")
+        })?;
+        total.users.extend(done.users);
+        (total.tokens, total.nonces) = (total.tokens + done.tokens, total.nonces + done.nonces);
+    }
+    Ok(total)
+}
+
+pub(super) fn execute(client: &Client, args: &ImportArgs) -> Result<Report, Failure> {
+    let System::Payapp = args.system;
+    let (client, mut source) = (&client.patient(), payapp::read(&args.database)?);
+    let base = |dry_run| ImportBatch { dry_run, ..ImportBatch::default() };
+    let secret_key = std::env::var(SECRET_VARIABLE).ok().filter(|it| !it.is_empty());
+    let send_secret = |dry_run| {
+        let batch = ImportBatch { secret_key: secret_key.clone(), ..base(dry_run) };
+        client.post::<ImportOutcome>(PATH, &batch)
+    };
+    send_secret(true)?;
+    let checked = send(client, &source.users, |users| ImportBatch { users, ..base(true) })?;
+    source.apply(&checked, true);
+    let dry_run = args.dry_run || !source.bad.is_empty() && !args.skip_bad_rows;
+    send_secret(dry_run)?;
+    // Nonces precede logins, so that no phone can make an old payment again meanwhile.
+    let nonces = send(client, &source.nonces, |nonces| ImportBatch { nonces, ..base(dry_run) })?;
+    let tokens = send(client, &source.tokens, |tokens| ImportBatch { tokens, ..base(dry_run) })?;
+    let mut outcome = checked;
+    if !dry_run {
+        outcome = send(client, &source.users, |users| ImportBatch { users, ..base(false) })?;
+        source.apply(&outcome, false);
+    }
+    (outcome.nonces, outcome.tokens) = (nonces.nonces, tokens.tokens);
+    if secret_key.is_none() {
+        source.warnings.push(Note::new(
+            "logins",
+            format!(
+                "{SECRET_VARIABLE} is not set, so every user must log out of the app and in again"
+            ),
+        ));
+    }
+    report(&source, &outcome, args, dry_run)
+}
+
+fn report(
+    source: &Source,
+    outcome: &ImportOutcome,
+    args: &ImportArgs,
+    dry_run: bool,
+) -> Result<Report, Failure> {
+    let rupees: Currency = parse_currency("INR").map_err(Failure::usage)?;
+    let total = |status| {
+        let own = || outcome.users.iter().filter(move |it| it.status == status);
+        (own().count(), own().map(|it| it.booked_minor).fold(0, u64::saturating_add))
+    };
+    let [new, existing] = [ImportStatus::New, ImportStatus::Existing].map(total);
+    let (all, skipped) = (source.all_users, source.skipped_users);
+    let is_reconciled = [new, existing, skipped].into_iter().fold((0, 0), payapp::add) == all;
+    let mut text = String::new();
+    for (label, notes) in [("Bad row  ", &source.bad), ("Warning  ", &source.warnings)] {
+        text.extend(notes.iter().map(|it| paragraph(label, &format!("{}: {}", it.row, it.detail))));
+    }
+    text += &format!(
+        "{}{:<20}{:>9}{:>24}\n",
+        if text.is_empty() { "" } else { "\n" },
+        "",
+        "Users",
+        "Balances"
+    );
+    let verb = if dry_run { "To import" } else { "Imported" };
+    for (label, (count, minor)) in [
+        ("In the database", all),
+        (verb, new),
+        ("Imported before", existing),
+        ("Bad rows", skipped),
+    ] {
+        text += &format!("{label:<20}{count:>9}{:>24}\n", show(minor, rupees));
+    }
+    let (nonces, tokens) = (outcome.nonces, outcome.tokens);
+    text += &format!("\nNew used nonces: {nonces}. New unspent tokens: {tokens}.\n");
+    text += match (is_reconciled, dry_run, args.dry_run) {
+        (false, ..) => "The totals differ: run the command again, and compare the accounts.\n",
+        (_, true, true) => "The totals agree. This was a dry run: nothing was changed.\n",
+        (_, true, false) => "Nothing was changed: correct the bad rows, or add --skip-bad-rows.\n",
+        (_, false, _) => "The totals agree with the bank's journal.\n",
+    };
+    let sums = |(users, minor): (usize, u64)| json!({ "users": users, "balance_minor": minor });
+    let json = json!({
+        "dry_run": dry_run, "reconciled": is_reconciled, "source": sums(all), "new": sums(new),
+        "existing": sums(existing), "skipped": sums(skipped), "nonces": nonces, "tokens": tokens,
+        "bad_rows": source.bad, "warnings": source.warnings,
+    });
+    let is_good = is_reconciled && (source.bad.is_empty() || args.skip_bad_rows);
+    let report = Report::new(text, json);
+    Ok(if is_good { report } else { Report { exit: EXIT_REFUSED, ..report } })
+}

@@ -1,0 +1,156 @@
+//! A PayFlow transaction's status, as a page and on a WebSocket.
+//!
+//! Browsers open both without a login, so a reference alone reveals only the status, and changes
+//! nothing.
+
+use super::{App, tx_ref};
+use crate::dto::external::{ExternalPayment, Kind, Status};
+use crate::http::compat::api::page;
+use crate::http::compat::auth;
+use crate::http::compat::fields::Input;
+use crate::http::compat::json::major;
+use crate::service::compat::client::Identity;
+use crate::service::error::Problem;
+use crate::service::payments::pay::owns_account;
+use crate::service::{Service, external};
+use axum::extract::ws::{CloseFrame, Message, WebSocket, WebSocketUpgrade, close_code};
+use axum::extract::{Path, State};
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::{Html, Response};
+use hundi_node::api::guard;
+use hundi_node::money::parse_currency;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::Semaphore;
+use tokio::time::{sleep, timeout};
+
+/// Each open socket reads its payment this often while the journal grows.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+const FIRST_MESSAGE_TIMEOUT: Duration = Duration::from_secs(30);
+/// A checkout is valid for half of this.
+const SOCKET_LIFETIME: Duration = Duration::from_secs(3_600);
+const MESSAGE_BYTES_MAX: usize = 4_096;
+static SOCKETS: Semaphore = Semaphore::const_new(500);
+
+pub(super) fn word(payment: &ExternalPayment) -> &'static str {
+    match payment.status {
+        Status::Pending | Status::NeedsReview => "pending",
+        Status::Succeeded => "success",
+        Status::Failed | Status::Expired => "failed",
+    }
+}
+
+fn message(payment: &ExternalPayment) -> &'static str {
+    match (word(payment), payment.terms.kind) {
+        ("pending", _) => "The provider has not confirmed it yet.",
+        ("success", Kind::Deposit) => "Wallet funded successfully.",
+        ("success", Kind::Airtime) => "Airtime purchased successfully.",
+        ("success", _) => "Transfer successful.",
+        (_, Kind::Deposit | Kind::Airtime) => "Payment failed or cancelled.",
+        _ => "Transfer failed or cancelled.",
+    }
+}
+
+async fn find(app: &Service, reference: &str) -> Result<Option<ExternalPayment>, Problem> {
+    let Some(id) = hundi_rails::payment_id(reference.trim()) else { return Ok(None) };
+    external::find(app, id).await
+}
+
+type Page = Result<(StatusCode, Html<String>), Problem>;
+
+async fn status_page(app: &Service, reference: &str, what: &str) -> Page {
+    let Some(payment) = find(app, reference).await? else {
+        let body = "<p>This link names no transaction. Check your wallet's balance.";
+        return Ok((StatusCode::NOT_FOUND, page(&format!("{what} not found"), "", body)));
+    };
+    let (status, state, head) = match word(&payment) {
+        "pending" => (StatusCode::OK, "in progress", "<meta http-equiv=refresh content=3>"),
+        "success" => (StatusCode::OK, "successful", ""),
+        _ => (StatusCode::BAD_REQUEST, "failed", ""),
+    };
+    let body = format!("<p>{}<p>Reference: <code>{}</code>", message(&payment), payment.id);
+    Ok((status, page(&format!("{what} {state}"), head, &body)))
+}
+
+/// Ignores the query's `status`, which anybody could send.
+pub(super) async fn deposit_page(State(app): App, Input(query): Input) -> Page {
+    status_page(&app, query.text("tx_ref"), "Payment").await
+}
+
+pub(super) async fn withdrawal_page(State(app): App, Path(reference): Path<String>) -> Page {
+    status_page(&app, &reference, "Withdrawal").await
+}
+
+#[derive(Deserialize)]
+struct Subscription {
+    tx_ref: String,
+    /// An access token, for browsers, which cannot send it as a header.
+    token: Option<String>,
+}
+
+pub(super) async fn socket(
+    State(app): App,
+    headers: HeaderMap,
+    upgrade: WebSocketUpgrade,
+) -> Result<Response, Problem> {
+    let busy = |_| Problem::unavailable("too many sockets are open: try again later");
+    let permit = SOCKETS.try_acquire().map_err(busy)?;
+    let token = guard::bearer(&headers).map(str::to_owned);
+    let upgrade = upgrade.max_message_size(MESSAGE_BYTES_MAX).max_frame_size(MESSAGE_BYTES_MAX);
+    Ok(upgrade.on_upgrade(async move |mut socket| {
+        let done = timeout(SOCKET_LIFETIME, report(app, &mut socket, token)).await;
+        let (code, reason) = match done {
+            Ok(Ok(close)) => close,
+            _ => (close_code::AGAIN, "Connect again"),
+        };
+        drop(socket.send(Message::Close(Some(CloseFrame { code, reason: reason.into() }))).await);
+        drop(permit);
+    }))
+}
+
+/// Sends the outcome of the transaction that the first message names, even if it is already known.
+/// Returns the code and reason with which to close.
+async fn report(
+    app: Arc<Service>,
+    socket: &mut WebSocket,
+    token: Option<String>,
+) -> Result<(u16, &'static str), Problem> {
+    let first = timeout(FIRST_MESSAGE_TIMEOUT, socket.recv()).await.ok().flatten();
+    let first = first.and_then(|it| serde_json::from_slice(&it.ok()?.into_data()).ok());
+    let Some(wanted) = first.filter(|it: &Subscription| !it.tx_ref.is_empty()) else {
+        return Ok((close_code::UNSUPPORTED, "Missing tx_ref"));
+    };
+    let identity = auth::identify(&app, wanted.token.or(token).as_deref()).await.ok();
+    let payment = loop {
+        let events = app.monitor.events();
+        match find(&app, &wanted.tx_ref).await? {
+            None => return Ok((close_code::POLICY, "Unknown tx_ref")),
+            Some(payment) if !payment.status.is_open() => break payment,
+            Some(_) => {}
+        }
+        // Every change of a payment is a journal event.
+        loop {
+            tokio::select! {
+                () = sleep(POLL_INTERVAL) => if app.monitor.events() != events { break },
+                message = socket.recv() => if !matches!(message, Some(Ok(_))) {
+                    return Ok((close_code::NORMAL, ""));
+                },
+            }
+        }
+    };
+    let terms = &payment.terms;
+    let mut outcome = json!({
+        "status": word(&payment), "message": message(&payment), "tx_ref": tx_ref(&payment),
+        "user_id": null, "amount": null, "currency": null,
+    });
+    if matches!(identity, Some(Identity::Customer(me)) if owns_account(&me, &terms.account)) {
+        let currency = parse_currency(&terms.currency).map_err(Problem::internal)?;
+        outcome["user_id"] = Value::from(&*terms.account);
+        outcome["amount"] = major(terms.amount_minor, currency);
+        outcome["currency"] = Value::from(&*terms.currency);
+    }
+    drop(socket.send(Message::text(outcome.to_string())).await);
+    Ok((close_code::NORMAL, ""))
+}

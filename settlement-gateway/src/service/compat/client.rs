@@ -1,0 +1,176 @@
+//! Authorisation of legacy clients that name the acting user in each request.
+//!
+//! The original servers trusted that name. Here a customer can name only themselves, and the bank's
+//! API key can name anybody within its scopes, which the audit log records.
+
+use super::{load_owner, native};
+use crate::dto::integrations::{ApiScope, Key};
+use crate::service::auth::api_keys;
+use crate::service::command::{Call, InputKind};
+use crate::service::current_customer::{self, CurrentCustomer, Customer};
+use crate::service::error::Problem;
+use crate::service::idempotency::customer_scope;
+use crate::service::idempotency::replay::KeyedRequest;
+use crate::service::rbac::Principal;
+use crate::service::routes::ADMIN_COMMANDS;
+use crate::service::{Service, audit_log, random};
+use hundi_journal::account::CustomerId;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+use std::sync::Arc;
+
+#[derive(Debug)]
+pub(crate) enum Identity {
+    /// The bank's API key, or `None` for an anonymous request to the sandbox.
+    Bank(Option<Key>),
+    Customer(CurrentCustomer),
+}
+
+/// An authenticated request.
+#[derive(Debug)]
+pub(crate) struct Client {
+    pub(crate) app: Arc<Service>,
+    pub(crate) identity: Identity,
+    /// The request's route pattern, for the audit log.
+    pub(crate) route: String,
+    /// The request's path and `Idempotency-Key`, if it has one.
+    pub(crate) idempotency: Option<(String, Vec<u8>)>,
+}
+
+/// Resolves one of the bank's API keys. Customers' keys are not accepted.
+pub(crate) async fn authenticate_key(app: &Service, token: &str) -> Result<Key, Problem> {
+    let token = token.to_owned();
+    let found = app.with_db_at(move |db, now| api_keys::authenticate(db, &token, now)).await?;
+    let found = found.filter(|(stored, _)| stored.who.is_empty());
+    found.map(|(stored, _)| stored.key).ok_or_else(api_keys::invalid_key)
+}
+
+fn not_yours() -> Problem {
+    Problem::forbidden("a customer can only use their own account: this needs the bank's API key")
+        .with_code("no-right")
+}
+
+impl Client {
+    pub(crate) fn is_sandbox(&self) -> bool {
+        self.app.state.config.is_sandbox
+    }
+
+    /// Returns the logged-in customer.
+    pub(crate) fn customer(&self) -> Result<&CurrentCustomer, Problem> {
+        match &self.identity {
+            Identity::Customer(me) => Ok(me),
+            Identity::Bank(_) => Err(Problem::unauthorised("log in, and send the access token")),
+        }
+    }
+
+    /// Fails unless this is the bank, with all these scopes.
+    pub(crate) fn require(&self, scopes: &'static [ApiScope]) -> Result<(), Problem> {
+        self.check_scopes(Some(scopes))
+    }
+
+    fn check_scopes(&self, scopes: Option<&'static [ApiScope]>) -> Result<(), Problem> {
+        match &self.identity {
+            Identity::Bank(Some(key)) => api_keys::check_scopes(key, scopes),
+            Identity::Bank(None) => Ok(()),
+            Identity::Customer(_) => Err(not_yours()),
+        }
+    }
+
+    /// Identifies the request by its `Idempotency-Key`, path and `input`, if it has a key.
+    pub(super) fn keyed(&self, input: &Value) -> Result<Option<KeyedRequest>, Problem> {
+        let caller = self.customer().map_or("bank", |me| customer_scope(me));
+        let keyed = |(path, key): &(String, Vec<u8>)| {
+            KeyedRequest::new(caller, path, key, input.to_string().as_bytes())
+        };
+        self.idempotency.as_ref().map(keyed).transpose()
+    }
+
+    /// Returns the ID of the payment that this request makes: the same for a retry with its
+    /// `Idempotency-Key` and input, otherwise random.
+    pub(crate) fn reference(&self, input: &Value) -> Result<[u8; 16], Problem> {
+        self.keyed(input)?.map_or_else(random, |it| Ok(it.fingerprint))
+    }
+
+    fn reason(&self) -> String {
+        match &self.identity {
+            Identity::Bank(Some(key)) => format!("Key {}: {}", key.name, self.route),
+            _ => self.route.clone(),
+        }
+    }
+
+    async fn run_admin<T: DeserializeOwned>(
+        &self,
+        (is_change, path, at): (bool, &str, &str),
+        input: String,
+    ) -> Result<T, Problem> {
+        self.check_scopes(api_keys::admin_scopes((is_change, path)))?;
+        let command = native::find(&ADMIN_COMMANDS, is_change, path)?;
+        let (app, at) = (Arc::clone(&self.app), at.to_owned());
+        let call = Call { app, by: Principal::Operator, at, number: None };
+        let is_bodiless = is_change && command.input == InputKind::Query;
+        let input = if is_bodiless { Vec::new() } else { input.into_bytes() };
+        native::decode(&if is_change {
+            audit_log::execute_logged(command, call, input, self.reason()).await?
+        } else {
+            command.execute(call, input).await?
+        })
+    }
+
+    /// Reads from the admin API.
+    pub(crate) async fn get<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        query: &str,
+    ) -> Result<T, Problem> {
+        self.run_admin((false, path, ""), query.to_owned()).await
+    }
+
+    /// Reads from the admin API. `at` is the path's parameter.
+    pub(crate) async fn get_one(&self, path: &str, at: &str) -> Result<Value, Problem> {
+        self.run_admin((false, path, at), String::new()).await
+    }
+
+    /// Writes to the admin API. `at` is the path's parameter.
+    pub(crate) async fn post(&self, path: &str, at: &str, body: Value) -> Result<Value, Problem> {
+        self.run_admin((true, path, at), body.to_string()).await
+    }
+
+    /// Loads the owner of an open account, with the scopes of this client's key.
+    pub(crate) async fn act_for(
+        &self,
+        account: CustomerId,
+    ) -> Result<Option<CurrentCustomer>, Problem> {
+        let owner = load_owner(&self.app, account).await?;
+        match (&self.identity, owner) {
+            (Identity::Bank(key), owner) => {
+                let api_key = key.clone().map(|key| (key, u64::MAX));
+                Ok(owner.map(|it| Arc::new(Customer { api_key, ..Arc::unwrap_or_clone(it) })))
+            }
+            (Identity::Customer(me), Some(owner)) if me.key == owner.key => Ok(Some(owner)),
+            (Identity::Customer(_), _) => Err(not_yours()),
+        }
+    }
+
+    pub(super) fn call(&self, me: &CurrentCustomer, reference: [u8; 16]) -> current_customer::Call {
+        native::call(&self.app, me, Some(reference))
+    }
+
+    /// Records in the audit log that the bank's client has moved a customer's money.
+    pub(super) async fn audit(&self, payment: [u8; 16], account: CustomerId, minor: u64) {
+        if self.customer().is_ok() {
+            return;
+        }
+        let id = super::derive_id("hundi 2026 audit entry of a legacy client", &payment);
+        let fields = json!({
+            "account": account.to_string(), "amount_minor": minor,
+            "payment": CustomerId(payment).to_string(),
+        });
+        let entry = (id, String::new());
+        let logged =
+            audit_log::record_completed(&self.app, entry, &self.route, &fields, self.reason());
+        // The money has moved, so the client must get its receipt.
+        if let Err(problem) = logged.await {
+            tracing::error!(?problem, "failed to write an audit log entry");
+        }
+    }
+}

@@ -1,0 +1,75 @@
+//! Runs the customer API's commands in process, so that the compatibility APIs get every check of
+//! the native API.
+
+use crate::dto::external::ExternalPayment;
+use crate::service::auth::api_keys;
+use crate::service::command::{Caller, Command};
+use crate::service::current_customer::{Call, CurrentCustomer};
+use crate::service::error::Problem;
+use crate::service::payments::complaints;
+use crate::service::routes::CUSTOMER_COMMANDS;
+use crate::service::{Service, external};
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use std::sync::Arc;
+
+pub(super) fn find<By: Caller>(
+    all: &'static [Command<By>],
+    is_change: bool,
+    path: &str,
+) -> Result<&'static Command<By>, Problem> {
+    let found = all.iter().find(|it| it.path == path && it.is_change == is_change);
+    found.ok_or_else(|| Problem::internal(format!("{path} is not registered")))
+}
+
+pub(super) fn decode<T: DeserializeOwned>(response: &[u8]) -> Result<T, Problem> {
+    serde_json::from_slice(response).map_err(Problem::internal)
+}
+
+/// Builds a customer's call. `reference` is the ID of the payment that it makes, if any.
+pub(crate) fn call(app: &Arc<Service>, me: &CurrentCustomer, reference: Option<[u8; 16]>) -> Call {
+    Call { app: Arc::clone(app), by: Arc::clone(me), at: String::new(), number: reference }
+}
+
+/// Runs `POST path`, or `GET path` if `body` is `None`.
+pub(super) async fn run(call: Call, path: &str, body: Option<Value>) -> Result<Vec<u8>, Problem> {
+    let command = find(&CUSTOMER_COMMANDS, body.is_some(), path)?;
+    call.by.authorise(command)?;
+    api_keys::check_customer(&call.by, (command.is_change, path))?;
+    let input = body.map(|it| it.to_string().into_bytes()).unwrap_or_default();
+    if command.is_payment {
+        complaints::run_recording_rejection(command, call, input).await
+    } else {
+        command.execute(call, input).await
+    }
+}
+
+pub(crate) async fn get<T: DeserializeOwned>(call: Call, path: &str) -> Result<T, Problem> {
+    decode(&run(call, path, None).await?)
+}
+
+pub(crate) async fn post<T: DeserializeOwned>(
+    call: Call,
+    path: &str,
+    body: Value,
+) -> Result<T, Problem> {
+    decode(&run(call, path, Some(body)).await?)
+}
+
+/// Gets a quote and executes it as the external payment `id`, unless that exists. Legacy clients
+/// have no step in which to confirm a price.
+pub(crate) async fn pay_quote(
+    app: &Arc<Service>,
+    me: &CurrentCustomer,
+    id: [u8; 16],
+    quote: impl Future<Output = Result<Value, Problem>>,
+) -> Result<ExternalPayment, Problem> {
+    let mut refusal = None;
+    if external::find(app, id).await?.is_none() {
+        let body = serde_json::json!({ "quote": quote.await?["id"] });
+        refusal = run(call(app, me, Some(id)), "/v1/external-payments", Some(body)).await.err();
+    }
+    // A concurrent retry may have made the payment with its own quote.
+    let missing = || refusal.unwrap_or_else(|| Problem::internal("a recorded payment is missing"));
+    external::find(app, id).await?.ok_or_else(missing)
+}

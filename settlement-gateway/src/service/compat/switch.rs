@@ -1,0 +1,132 @@
+//! Accounts for the clients of a payment switch, which name users and merchants by their own IDs.
+//!
+//! An account's ID is derived from the client's ID, so no mapping is stored that a restore could
+//! lose.
+
+pub(crate) mod codes;
+pub(crate) mod tokens;
+pub(crate) mod transactions;
+
+use super::client::Client;
+use super::derive_id;
+use crate::base::account_number::AccountNumber;
+use crate::service::current_customer::{CurrentCustomer, find_open_account};
+use crate::service::error::Problem;
+use crate::service::payments::kyc_limits::to_minor_units;
+use crate::service::{account_ref, validate};
+use hundi_journal::account::CustomerId;
+use hundi_ledger::money::Currency;
+use hundi_node::money::parse_currency;
+use hundi_node::pasted;
+use serde_json::json;
+
+/// The currency of an account that is opened without one.
+pub(crate) const CURRENCY: &str = "MYR";
+/// The dashboards cover so many of the newest transactions, tokens and codes.
+pub(crate) const DASHBOARD_ROWS: usize = 5_000;
+const ID_BYTES_MAX: usize = 100;
+/// The balance of a user whom the sandbox opens, in major units.
+const DEMO_BALANCE: u32 = 10_000;
+
+pub(crate) fn currency(code: &str) -> Result<Currency, Problem> {
+    parse_currency(code).map_err(Problem::input)
+}
+
+pub(super) fn validate_id(id: &str) -> Result<String, Problem> {
+    validate::line(id, "user or merchant ID", ID_BYTES_MAX)
+}
+
+/// Returns the account of a client's ID. A UUID is itself the ID of the default currency's account.
+fn account_id(id: &str, currency: &str) -> CustomerId {
+    pasted::parse(id).ok().filter(|_| currency == CURRENCY).unwrap_or_else(|| {
+        CustomerId(derive_id("hundi 2026 switch account", format!("{currency} {id}").as_bytes()))
+    })
+}
+
+/// Opens the account for a client's ID. Idempotent.
+pub(crate) async fn open(
+    client: &Client,
+    id: &str,
+    name: &str,
+    currency: Currency,
+) -> Result<CustomerId, Problem> {
+    let account = account_id(&validate_id(id)?, &currency.code());
+    let body =
+        json!({ "name": name, "currency": currency.code(), "reference": account.to_string() });
+    match find_open_account(&client.app, account).await? {
+        Some(row) if row.currency != currency || row.name != name.trim() => {
+            Err(Problem::conflict("this ID has an account with another name: choose another ID"))
+        }
+        _ => client.post("/v1/accounts", "", body).await.map(|_| account),
+    }
+}
+
+/// Finds an ID's account in `currency`, or else its default account. Account numbers work too.
+async fn find(
+    client: &Client,
+    id: &str,
+    currency: Currency,
+) -> Result<Option<(CustomerId, Currency)>, Problem> {
+    let id = validate_id(id)?;
+    let mut candidates = vec![account_id(&id, &currency.code()), account_id(&id, CURRENCY)];
+    if let Some(number) = AccountNumber::parse(&id)
+        && let [account] = account_ref::find_by_number(&client.app, number).await?[..]
+    {
+        candidates.push(account);
+    }
+    for account in candidates {
+        if let Some(row) = find_open_account(&client.app, account).await? {
+            return Ok(Some((account, row.currency)));
+        }
+    }
+    Ok(None)
+}
+
+/// A user or merchant, with the account that a request uses.
+pub(super) struct Party {
+    pub(super) owner: CurrentCustomer,
+    pub(super) account: CustomerId,
+    pub(super) currency: Currency,
+}
+
+impl Party {
+    async fn load(
+        client: &Client,
+        found: Option<(CustomerId, Currency)>,
+        role: &str,
+    ) -> Result<Self, Problem> {
+        let missing = || {
+            Problem::not_found(format!("{role} not found: open an account with POST /api/accounts"))
+        };
+        let (account, currency) = found.ok_or_else(missing)?;
+        Ok(Self { owner: client.act_for(account).await?.ok_or_else(missing)?, account, currency })
+    }
+
+    /// Finds a payer. The sandbox opens an unknown one with demo money.
+    pub(super) async fn user(client: &Client, id: &str, wanted: Currency) -> Result<Self, Problem> {
+        let mut found = find(client, id, wanted).await?;
+        if client.is_sandbox() && found.is_none_or(|(_, currency)| currency != wanted) {
+            let account = open(client, id, id, wanted).await?;
+            let reference = CustomerId(derive_id("hundi 2026 demo balance", &account.0));
+            let minor = to_minor_units(DEMO_BALANCE, wanted);
+            let body = json!({ "amount_minor": minor, "reference": reference.to_string() });
+            client.post("/v1/accounts/{id}/fund", &account.to_string(), body).await?;
+            found = Some((account, wanted));
+        }
+        Self::load(client, found, "User").await
+    }
+
+    /// Finds a merchant of this bank. The sandbox opens an unknown one in `opening`.
+    pub(super) async fn merchant(
+        client: &Client,
+        id: &str,
+        wanted: Currency,
+        opening: Currency,
+    ) -> Result<Self, Problem> {
+        let mut found = find(client, id, wanted).await?;
+        if client.is_sandbox() && found.is_none_or(|(_, it)| it != wanted && it != opening) {
+            found = Some((open(client, id, id, opening).await?, opening));
+        }
+        Self::load(client, found, "Merchant").await
+    }
+}

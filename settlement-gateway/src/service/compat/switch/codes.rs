@@ -1,0 +1,138 @@
+//! The switch's QR codes: single-use requests for a fixed amount. A code's payment has an ID that
+//! is derived from the code, so the journal posts it once.
+
+use super::transactions::{self, Kind, Labels, NewPayment, Transaction, merchant_code};
+use super::{CURRENCY, DASHBOARD_ROWS, Party, currency, validate_id};
+use crate::base::payment_id::PaymentId;
+use crate::dto::integrations::ApiScope;
+use crate::service::compat::client::Client;
+use crate::service::compat::derive_id;
+use crate::service::error::Problem;
+use crate::service::external::{self, quotes};
+use crate::service::{Service, random};
+use crate::storage::db::collections::Collection;
+use hundi_ledger::money::Currency;
+use hundi_qr::Scheme;
+use hundi_risk::DAY;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+/// Keyed by ID, which begins with the creation time.
+const CODES: Collection<Code> = Collection::of("switch code");
+pub(crate) const LIFETIME_MAX: u64 = 30 * DAY;
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Code {
+    pub(crate) id: [u8; 16],
+    /// `tng` or `boost` for a merchant of that wallet, or `merchant` for one of this bank.
+    pub(crate) kind: String,
+    pub(crate) merchant: String,
+    pub(crate) currency: String,
+    pub(crate) minor: u64,
+    pub(crate) created: u64,
+    pub(crate) expires: u64,
+    pub(crate) scanned: Option<u64>,
+}
+
+fn time_prefix(at: u64) -> [u8; 5] {
+    std::array::from_fn(|index| at.to_be_bytes()[3 + index])
+}
+
+impl Code {
+    pub(crate) fn status(&self, now: u64) -> &'static str {
+        match self.scanned {
+            Some(_) => "scanned",
+            None if now < self.expires => "active",
+            None => "expired",
+        }
+    }
+
+    /// Returns the fee for paying it from `wallet`, or `None` if no rail does that.
+    pub(crate) fn fee(&self, app: &Service, wallet: &str) -> Option<u64> {
+        Scheme::from_id(&self.kind).map_or(Some(0), |scheme| {
+            quotes::fee(app, scheme.id(), wallet, (&self.currency, self.minor))
+        })
+    }
+}
+
+pub(crate) async fn create(
+    client: &Client,
+    kind: &str,
+    merchant: &str,
+    (money, minor): (Currency, u64),
+    lifetime: u64,
+) -> Result<Code, Problem> {
+    client.require(&[ApiScope::TakePayments])?;
+    match Scheme::from_id(kind) {
+        Some(scheme) => drop(merchant_code(scheme, merchant, (money, minor))?),
+        None => drop(Party::merchant(client, merchant, money, currency(CURRENCY)?).await?),
+    }
+    let (created, mut id) = (client.app.clock.now(), random()?);
+    id[..5].copy_from_slice(&time_prefix(created));
+    let code = Code {
+        id,
+        kind: kind.to_owned(),
+        merchant: validate_id(merchant)?,
+        currency: money.code(),
+        minor,
+        created,
+        expires: created + lifetime.min(LIFETIME_MAX),
+        scanned: None,
+    };
+    let prune = CODES.forgetting_before(&time_prefix(created.saturating_sub(LIFETIME_MAX + DAY)));
+    let insert = CODES.adding(&id, None, &code)?;
+    client.app.with_db(move |db| db.change(&[prune, insert])).await.map(|_| code)
+}
+
+pub(crate) async fn find(app: &Service, id: [u8; 16]) -> Result<Option<Code>, Problem> {
+    app.with_db(move |db| CODES.get(db, &id)).await
+}
+
+/// Marks an active code as scanned. Returns `None` if it was not active.
+pub(crate) async fn scan(client: &Client, code: Code) -> Result<Option<Code>, Problem> {
+    client.require(&[ApiScope::PayOut])?;
+    let marked = client.app.with_db_at(move |db, now| {
+        let scanned = Code { scanned: Some(now), ..code.clone() };
+        let is_new =
+            code.status(now) == "active" && CODES.replace(db, &code.id, &code, &scanned)?;
+        Ok(is_new.then_some(scanned))
+    });
+    marked.await
+}
+
+/// Pays a code from a user's wallet. Repeating it returns the same transaction.
+pub(crate) async fn pay(
+    client: &Client,
+    code: Code,
+    user: &str,
+    wallet: &str,
+) -> Result<(Code, Transaction), Problem> {
+    let (app, id) = (&client.app, derive_id("hundi 2026 payment of a switch code", &code.id));
+    if app.clock.now() >= code.expires && external::find(app, id).await?.is_none() {
+        return Err(Problem::conflict("QR code is not valid for payment: expired"));
+    }
+    let labels = Labels {
+        kind: Kind::Code,
+        method: Some("qr_scan".to_owned()),
+        rail: Some(wallet.to_owned()),
+        code: Some(PaymentId(code.id).to_string()),
+        metadata: json!({ "qr_type": code.kind, "scanner_wallet": wallet }),
+        ..Labels::default()
+    };
+    let new = NewPayment {
+        user: user.to_owned(),
+        merchant: code.merchant.clone(),
+        scheme: Scheme::from_id(&code.kind),
+        wallet: Some(wallet.to_owned()),
+        currency: currency(&code.currency)?,
+        minor: code.minor,
+        labels,
+    };
+    let paid = transactions::pay(client, id, new).await?;
+    Ok((scan(client, code.clone()).await.ok().flatten().unwrap_or(code), paid))
+}
+
+pub(crate) async fn recent(app: &Service) -> Result<Vec<Code>, Problem> {
+    let rows = app.with_db(|db| CODES.before(db, None, &[u8::MAX], DASHBOARD_ROWS)).await?;
+    Ok(rows.into_iter().map(|(_, code)| code).collect())
+}

@@ -1,0 +1,135 @@
+//! The switch's offline tokens. Each is a customer's voucher, and its secret is the voucher's short
+//! code, which is not stored.
+
+use super::transactions::{self, Kind, Labels, Transaction};
+use super::{DASHBOARD_ROWS, Party, currency};
+use crate::dto::integrations::ApiScope;
+use crate::dto::vouchers::{RedeemedVoucher, Sheet as SheetResponse};
+use crate::service::compat::client::Client;
+use crate::service::compat::native;
+use crate::service::error::Problem;
+use crate::service::idempotency::replay;
+use crate::service::{Service, random};
+use crate::storage::db::collections::Collection;
+use crate::storage::db::vouchers;
+use hundi_journal::account::CustomerId;
+use hundi_journal::hold::EscrowId;
+use hundi_ledger::money::Currency;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use std::sync::Arc;
+
+/// Keyed by creation time and sheet number, and erased with the user's account.
+const TOKENS: Collection<Token> = Collection::of("switch token");
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Token {
+    pub(crate) reference: [u8; 16],
+    pub(crate) sheet: u32,
+    pub(crate) user: String,
+    pub(crate) currency: String,
+    pub(crate) minor: u64,
+    pub(crate) created: u64,
+    pub(crate) expires: u64,
+    pub(crate) redeemed: Option<u64>,
+}
+
+fn key(created: u64, sheet: u32) -> Vec<u8> {
+    [&created.to_be_bytes()[..], &sheet.to_be_bytes()].concat()
+}
+
+/// Moves the amount into escrow. Returns the token and its secret.
+pub(crate) async fn create(
+    client: &Client,
+    reference: [u8; 16],
+    user: &str,
+    (money, minor): (Currency, u64),
+    lifetime: Option<u64>,
+) -> Result<(Token, String), Problem> {
+    client.require(&[ApiScope::PayOut])?;
+    let Party { owner, account, currency } = Party::user(client, user, money).await?;
+    if currency != money {
+        return Err(Problem::conflict(format!("the user has no {money} account: use {currency}")));
+    }
+    let body = json!({ "from": account.to_string(), "amount_minor": minor, "expires_s": lifetime });
+    let mut sheet: SheetResponse =
+        native::post(client.call(&owner, reference), "/v1/vouchers", body).await?;
+    client.audit(reference, account, minor).await;
+    let secret = sheet.vouchers.pop().and_then(|it| it.short_code);
+    let secret = secret.ok_or_else(|| Problem::conflict("this token is no longer active"))?;
+    let token = Token {
+        reference,
+        sheet: sheet.sheet,
+        user: user.to_owned(),
+        currency: sheet.currency,
+        minor,
+        created: sheet.at,
+        expires: sheet.until,
+        redeemed: None,
+    };
+    let id = key(token.created, token.sheet);
+    let stored = client.app.with_db(move |db| TOKENS.add(db, &id, Some(account.0), token)).await?;
+    Ok((stored, secret.replace('-', "")))
+}
+
+async fn find_sheet(app: &Service, number: u32) -> Result<vouchers::Sheet, Problem> {
+    let found = app.with_db(move |db| vouchers::sheet(db, number)).await?;
+    found.ok_or_else(|| Problem::not_found("there is no such token").with_code("no-voucher"))
+}
+
+/// Pays a token to a merchant.
+pub(crate) async fn redeem(
+    client: &Client,
+    (number, secret): (u32, &str),
+    merchant: &str,
+) -> Result<Transaction, Problem> {
+    client.require(&[ApiScope::TakePayments])?;
+    let app = &client.app;
+    let money = currency(&find_sheet(app, number).await?.currency)?;
+    let payee = Party::merchant(client, merchant, money, money).await?;
+    let body = json!({ "code": secret, "account": payee.account.to_string() });
+    let keyed = client.keyed(&body)?;
+    let take = native::run(client.call(&payee.owner, random()?), "/v1/vouchers/take", Some(body));
+    let taken: RedeemedVoucher = native::decode(&match keyed {
+        Some(keyed) => replay::once(Arc::clone(app), keyed, Box::pin(take)).await?,
+        None => take.await?,
+    })?;
+    // The secret alone selects the voucher.
+    let number = taken.number.split('-').next().and_then(|it| it.parse().ok()).unwrap_or(number);
+    let sheet = find_sheet(app, number).await?;
+    let id = key(sheet.made, number);
+    let marked = app.with_db_at(move |db, now| {
+        let Some(token) = TOKENS.get(db, &id)? else { return Ok(None) };
+        let redeemed = Token { redeemed: token.redeemed.or(Some(now)), ..token.clone() };
+        TOKENS.replace(db, &id, &token, &redeemed).map(|_| Some(token.user))
+    });
+    let labels = Labels {
+        kind: Kind::Token,
+        user_id: marked.await.ok().flatten(),
+        merchant_id: Some(merchant.to_owned()),
+        method: Some("offline_token".to_owned()),
+        rail: Some("offline".to_owned()),
+        ..Labels::default()
+    };
+    transactions::record(client, sheet.escrow().voucher(1), CustomerId(sheet.account), labels).await
+}
+
+/// Lists the newest tokens first, each with its status.
+pub(crate) async fn recent(client: &Client) -> Result<Vec<(Token, &'static str)>, Problem> {
+    client.require(&[ApiScope::Read])?;
+    let (app, now) = (&client.app, client.app.clock.now());
+    let rows = app.with_db(|db| TOKENS.before(db, None, &[u8::MAX], DASHBOARD_ROWS)).await?;
+    let listed = app.bank.ask(move |bank| {
+        let with_status = |(_, token): (_, Token)| {
+            let is_held = bank.open_holds().contains_key(&EscrowId::new(&token.reference, 0));
+            let status = match token.redeemed {
+                None if now >= token.expires => "expired",
+                None if is_held => "active",
+                _ => "redeemed",
+            };
+            (token, status)
+        };
+        rows.into_iter().map(with_status).collect()
+    });
+    Ok(listed.await?)
+}

@@ -1,0 +1,321 @@
+//! The switch's payments and refunds. Amounts and outcomes come from the bank; the database adds
+//! only the client's own labels, and an index for the dashboards.
+
+use super::{CURRENCY, DASHBOARD_ROWS, Party, currency, validate_id};
+use crate::base::payment_id::PaymentId;
+use crate::config::rails::BOOKS;
+use crate::dto::external::{ExternalPayment, Status as ExternalStatus};
+use crate::dto::integrations::ApiScope;
+use crate::service::compat::client::Client;
+use crate::service::compat::native;
+use crate::service::current_customer::Call;
+use crate::service::error::Problem;
+use crate::service::external::{self, quotes};
+use crate::service::posting::lookup;
+use crate::service::{Service, parse};
+use crate::storage::db::collections::Collection;
+use hundi_journal::account::CustomerId;
+use hundi_ledger::money::Currency;
+use hundi_node::money::show;
+use hundi_qr::{MerchantAccount, MerchantCode, Scheme};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+/// Keyed by creation time and ID, and erased with the payer's account.
+const TRANSACTIONS: Collection<Transaction> = Collection::of("switch transaction");
+const LABELS_BYTES_MAX: usize = 4_096;
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Kind {
+    #[default]
+    Payment,
+    Code,
+    Token,
+    Refund,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Status {
+    Pending,
+    PendingReview,
+    Completed,
+    Failed,
+    PartiallyRefunded,
+    Refunded,
+}
+
+/// A client's description of its transaction.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Labels {
+    pub(crate) kind: Kind,
+    pub(crate) user_id: Option<String>,
+    pub(crate) merchant_id: Option<String>,
+    pub(crate) merchant_name: Option<String>,
+    pub(crate) method: Option<String>,
+    pub(crate) rail: Option<String>,
+    pub(crate) code: Option<String>,
+    pub(crate) metadata: Value,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Transaction {
+    pub(crate) id: [u8; 16],
+    pub(crate) created: u64,
+    pub(crate) updated: u64,
+    /// Orders the transactions of one second.
+    recorded_micros: u64,
+    pub(crate) status: Status,
+    /// The user's account.
+    pub(crate) account: String,
+    /// The currency and amount that the payee receives.
+    pub(crate) amount: (String, u64),
+    /// The payer's currency and amount, if they were converted.
+    pub(crate) converted_from: Option<(String, u64)>,
+    /// The fee, in the payer's currency.
+    pub(crate) fee_minor: u64,
+    pub(crate) rate: Option<String>,
+    /// The payee's account and the amount that it can still refund.
+    refundable: Option<(String, u64)>,
+    pub(crate) labels: Labels,
+}
+
+impl Transaction {
+    fn key(&self) -> Vec<u8> {
+        [&self.created.to_be_bytes()[..], &self.id].concat()
+    }
+
+    pub(crate) fn is_open(&self) -> bool {
+        matches!(self.status, Status::Pending | Status::PendingReview)
+    }
+
+    pub(crate) fn is_paid(&self) -> bool {
+        !self.is_open() && self.status != Status::Failed
+    }
+
+    fn from_external(id: [u8; 16], paid: ExternalPayment) -> Self {
+        let terms = paid.terms;
+        Self {
+            id,
+            created: paid.created,
+            updated: paid.updated,
+            recorded_micros: 0,
+            status: match paid.status {
+                ExternalStatus::Pending => Status::Pending,
+                ExternalStatus::NeedsReview => Status::PendingReview,
+                ExternalStatus::Succeeded => Status::Completed,
+                ExternalStatus::Failed | ExternalStatus::Expired => Status::Failed,
+            },
+            account: terms.account,
+            amount: (terms.receive_currency, terms.receive_minor),
+            converted_from: terms.rate.as_ref().map(|_| (terms.currency, terms.amount_minor)),
+            fee_minor: terms.fee_minor,
+            rate: terms.rate,
+            refundable: None,
+            labels: Labels::default(),
+        }
+    }
+
+    /// Reads a transaction from the bank, without labels.
+    async fn read(app: &Service, id: [u8; 16]) -> Result<Option<Self>, Problem> {
+        let created = match external::find(app, id).await? {
+            Some(paid)
+                if paid.actual_rail == BOOKS
+                    && paid.terms.rate.is_none()
+                    && paid.status == ExternalStatus::Succeeded =>
+            {
+                Some(paid.created)
+            }
+            Some(paid) => return Ok(Some(Self::from_external(id, paid))),
+            None => None,
+        };
+        let paid = match lookup::read(app, PaymentId(id)).await {
+            Err(none) if none.is_not_found() => return Ok(None),
+            // The switch makes no payments that are held for review.
+            Ok(paid) if paid.review.is_some() => return Ok(None),
+            paid => paid?,
+        };
+        let left = paid.amount_minor.saturating_sub(paid.returned_minor);
+        Ok(Some(Self {
+            id,
+            created: created.unwrap_or(paid.at),
+            updated: paid.at,
+            recorded_micros: 0,
+            status: match paid.returned_minor {
+                0 => Status::Completed,
+                _ if left > 0 => Status::PartiallyRefunded,
+                _ => Status::Refunded,
+            },
+            account: paid.from,
+            amount: (paid.currency, paid.amount_minor),
+            converted_from: None,
+            fee_minor: 0,
+            rate: None,
+            refundable: created.map(|_| (paid.to, left)),
+            labels: Labels::default(),
+        }))
+    }
+}
+
+/// Reads a transaction, and updates its entry in the index.
+pub(crate) async fn find(app: &Service, id: [u8; 16]) -> Result<Option<Transaction>, Problem> {
+    let Some(current) = Transaction::read(app, id).await? else { return Ok(None) };
+    app.with_db(move |db| {
+        let Some(stored) = TRANSACTIONS.get(db, &current.key())? else { return Ok(Some(current)) };
+        let Transaction { labels, recorded_micros, account, .. } = stored.clone();
+        let current = Transaction { labels, recorded_micros, account, ..current };
+        if current != stored {
+            TRANSACTIONS.replace(db, &current.key(), &stored, &current)?;
+        }
+        Ok(Some(current))
+    })
+    .await
+}
+
+/// Adds a transaction to the index and the audit log.
+pub(super) async fn record(
+    client: &Client,
+    id: [u8; 16],
+    user: CustomerId,
+    labels: Labels,
+) -> Result<Transaction, Problem> {
+    let app = &client.app;
+    let new = Transaction::read(app, id).await?;
+    let new = new.ok_or_else(|| Problem::internal("a posted payment is missing"))?;
+    let (recorded_micros, account) = (app.clock.micros(), user.to_string());
+    let new = Transaction { labels, recorded_micros, account, ..new };
+    let (_, minor) = new.converted_from.as_ref().unwrap_or(&new.amount);
+    client.audit(id, user, *minor).await;
+    let insert = TRANSACTIONS.adding(&new.key(), Some(user.0), &new)?;
+    // The money has moved, so the client must get its receipt.
+    if let Err(problem) = app.with_db(move |db| db.change(&[insert])).await {
+        tracing::error!(?problem, "failed to index a switch transaction");
+    }
+    Ok(new)
+}
+
+/// Lists the newest transactions first.
+pub(crate) async fn recent(client: &Client) -> Result<Vec<Transaction>, Problem> {
+    client.require(&[ApiScope::Read])?;
+    let app = &client.app;
+    let rows = app.with_db(|db| TRANSACTIONS.before(db, None, &[u8::MAX], DASHBOARD_ROWS)).await?;
+    let mut all = Vec::with_capacity(rows.len());
+    for (_, stored) in rows {
+        all.extend(if stored.is_open() { find(app, stored.id).await? } else { Some(stored) });
+    }
+    all.sort_by_key(|it| std::cmp::Reverse(it.recorded_micros));
+    Ok(all)
+}
+
+/// A payment from a user to a merchant.
+#[derive(Debug)]
+pub(crate) struct NewPayment {
+    pub(crate) user: String,
+    pub(crate) merchant: String,
+    /// The scheme in which `merchant` is registered, or `None` for an account of this bank.
+    pub(crate) scheme: Option<Scheme>,
+    /// The payer's e-wallet, which selects the cross-wallet fee.
+    pub(crate) wallet: Option<String>,
+    pub(crate) currency: Currency,
+    pub(crate) minor: u64,
+    pub(crate) labels: Labels,
+}
+
+/// Writes the code by which a scheme's rail reaches a merchant.
+pub(super) fn merchant_code(
+    scheme: Scheme,
+    merchant: &str,
+    (currency, minor): (Currency, u64),
+) -> Result<String, Problem> {
+    let id = validate_id(merchant)?;
+    let code = MerchantCode {
+        accounts: vec![MerchantAccount { scheme, id: id.clone(), acquirer: None }],
+        name: id,
+        currency: currency.code(),
+        amount_minor: Some(minor),
+        ..MerchantCode::default()
+    };
+    hundi_qr::write(&code).map_err(Problem::input)
+}
+
+/// Makes the payment `id` through the bank's plugins, unless it exists.
+pub(crate) async fn pay(
+    client: &Client,
+    id: [u8; 16],
+    new: NewPayment,
+) -> Result<Transaction, Problem> {
+    client.require(&[ApiScope::PayOut])?;
+    if json!(new.labels).to_string().len() > LABELS_BYTES_MAX {
+        return Err(Problem::input(format!(
+            "metadata and names must total less than {LABELS_BYTES_MAX} bytes"
+        )));
+    }
+    let (app, amount) = (&client.app, (new.currency, new.minor));
+    let payer = Party::user(client, &new.user, new.currency).await?;
+    let quote = async {
+        let call = native::call(app, &payer.owner, None);
+        let Some(scheme) = new.scheme else {
+            let to = Party::merchant(client, &new.merchant, new.currency, currency(CURRENCY)?);
+            let ends = [payer.account, to.await?.account];
+            return Ok(json!(quotes::create_on_books(call, ends, amount).await?));
+        };
+        let body = json!({
+            "type": "qr", "account": payer.account.to_string(), "wallet": new.wallet,
+            "code": merchant_code(scheme, &new.merchant, amount)?,
+        });
+        native::post(call, "/v1/quotes", body).await
+    };
+    let paid = native::pay_quote(app, &payer.owner, id, Box::pin(quote)).await?;
+    if paid.terms.account != payer.account.to_string() {
+        return Err(Problem::conflict("another user has paid this code: generate a new one"));
+    }
+    let labels = Labels {
+        user_id: Some(new.user),
+        merchant_id: Some(new.merchant),
+        merchant_name: new.labels.merchant_name.or(Some(paid.terms.to_name)),
+        ..new.labels
+    };
+    record(client, id, payer.account, labels).await
+}
+
+/// Refunds `minor` of a payment, or the rest of it.
+pub(crate) async fn refund(
+    client: &Client,
+    key: [u8; 16],
+    original: &Transaction,
+    minor: Option<u64>,
+    reason: &str,
+) -> Result<Transaction, Problem> {
+    client.require(&[ApiScope::Refund])?;
+    let Some((payee, left)) = &original.refundable else {
+        let detail = if original.is_paid() {
+            "Only a payment to a merchant of this bank, without conversion, can be refunded"
+        } else {
+            "Cannot refund non-completed transaction"
+        };
+        return Err(Problem::conflict(detail).with_code("not-refundable"));
+    };
+    let payee: CustomerId = parse(payee, "account")?;
+    let merchant = client.act_for(payee).await?;
+    let merchant = merchant.ok_or_else(|| Problem::conflict("the merchant's account is closed"))?;
+    let call = Call { at: PaymentId(original.id).to_string(), ..client.call(&merchant, key) };
+    let body = json!({ "amount_minor": minor, "reason": reason });
+    let refunded: Value = match native::post(call, "/v1/payments/{id}/refunds", body).await {
+        Err(refused) if refused.has_code("returned") && minor.is_some_and(|it| it > *left) => {
+            let left = show(*left, currency(&original.amount.0)?);
+            let detail = format!("Refund amount cannot exceed original amount: {left} is left");
+            return Err(Problem::conflict(detail));
+        }
+        refunded => refunded?,
+    };
+    let PaymentId(id) = parse(refunded["refund"].as_str().unwrap_or_default(), "refund")?;
+    let labels = Labels {
+        kind: Kind::Refund,
+        method: Some("refund".to_owned()),
+        metadata: json!({ "refund_of": PaymentId(original.id).to_string(), "refund_reason": reason }),
+        ..original.labels.clone()
+    };
+    let refund = record(client, id, parse(&original.account, "account")?, labels).await?;
+    drop(find(&client.app, original.id).await);
+    Ok(refund)
+}

@@ -1,0 +1,463 @@
+//! Users and vendors for the clients of a vendor payment system.
+//!
+//! A user is an applicant until approved, and their offline balance is a second account. A vendor
+//! has a store account, which is a shop with a location, and a personal account. These accounts
+//! have derived IDs, so no mapping is stored that a restore could lose.
+
+use super::client::Client;
+use super::{derive_id, native, profile};
+use crate::base::payment_id::PaymentId;
+use crate::dto::customer_details::Details;
+use crate::dto::integrations::ApiScope;
+use crate::dto::risk::{Review, ReviewCause, Reviews};
+use crate::service::accounts::trial_balance::available_balance;
+use crate::service::current_customer::{CurrentCustomer, find_open_account};
+use crate::service::error::Problem;
+use crate::service::posting::lookup;
+use crate::service::posting::transfer::ScreeningOptions;
+use crate::service::safety::recovery_records::{self, Access, Fact};
+use crate::service::{Service, random, validate};
+use crate::storage::db::collections::Collection;
+use crate::storage::db::holders::{self, Holder, Phone, State};
+use crate::storage::db::{compat, customer_details, notes, risk};
+use crate::storage::journal::{AccountRow, StoreError};
+use hundi_api::counter::{Payment, Place};
+use hundi_journal::account::{Account, CustomerId};
+use hundi_journal::input::Input;
+use hundi_ledger::money::Currency;
+use hundi_node::money::{parse_currency, show};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+/// The users who registered through this API.
+const USERS: Collection<[u8; 16]> = Collection::of("vendor user");
+/// Offline codes, keyed by their payment's ID and indexed by the user's account. The journal, not
+/// this collection, stops a code from paying twice.
+const CODES: Collection<Code> = Collection::of("vendor code");
+const CODES_PER_BATCH: usize = 5;
+/// Crockford's Base32 alphabet, which avoids look-alike characters.
+const ALPHABET: &[u8; 32] = b"0123456789ABCDEFGHJKMNPQRSTVWXYZ";
+const CODE_CHARS: usize = 8;
+/// The KYC tier of an approved user.
+const APPROVED_TIER: u8 = 1;
+
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+struct Code {
+    text: String,
+    /// Set by the one request that may pay with it.
+    is_claimed: bool,
+}
+
+pub(crate) fn currency() -> Result<Currency, Problem> {
+    parse_currency("INR").map_err(Problem::internal)
+}
+
+fn offline_account(user: CustomerId) -> CustomerId {
+    CustomerId(derive_id("hundi 2026 offline wallet", &user.0))
+}
+
+/// A store's account ID ends with its vendor ID, so that reviews can name the vendor.
+fn store_account(vendor: u32) -> CustomerId {
+    let mut id = derive_id("hundi 2026 vendor store", &vendor.to_be_bytes());
+    id[12..].copy_from_slice(&vendor.to_be_bytes());
+    CustomerId(id)
+}
+
+fn vendor_of(account: CustomerId) -> Option<u32> {
+    let vendor = u32::from_be_bytes(*account.0.last_chunk()?);
+    (store_account(vendor) == account).then_some(vendor)
+}
+
+fn personal_account(vendor: u32) -> CustomerId {
+    CustomerId(derive_id("hundi 2026 vendor personal", &vendor.to_be_bytes()))
+}
+
+async fn balances<const N: usize>(
+    app: &Service,
+    accounts: [CustomerId; N],
+) -> Result<[u64; N], Problem> {
+    let currency = currency()?;
+    let read = app.bank.ask(move |bank| {
+        accounts.map(|account| available_balance(bank, Account::Customer(account), currency))
+    });
+    Ok(read.await?)
+}
+
+#[derive(Debug)]
+pub(crate) struct User {
+    pub(crate) id: CustomerId,
+    pub(crate) name: String,
+    pub(crate) email: String,
+    pub(crate) is_approved: bool,
+    pub(crate) is_waiting: bool,
+}
+
+fn read_user(
+    db: &dyn crate::storage::db::Database,
+    id: CustomerId,
+    now: u64,
+) -> Result<Option<User>, StoreError> {
+    let Some(holder) = holders::find(db, &id.0)? else { return Ok(None) };
+    Ok(Some(User {
+        id,
+        email: customer_details::for_account(db, &id)?.email,
+        is_approved: holder.state == State::Active,
+        is_waiting: holders::pays_from(db, &id.0, now)?.is_some(),
+        name: holder.name,
+    }))
+}
+
+/// Finds a user whom the client may see.
+pub(crate) async fn find_user(client: &Client, id: CustomerId) -> Result<User, Problem> {
+    if client.customer().is_ok() {
+        client.act_for(id).await?;
+    }
+    let found = client.app.with_db_at(move |db, now| read_user(db, id, now)).await?;
+    found.ok_or_else(|| Problem::not_found("User not found"))
+}
+
+/// Loads an approved user for an action that needs `scopes` of the bank's key.
+async fn act_for(
+    client: &Client,
+    id: CustomerId,
+    scopes: &'static [ApiScope],
+) -> Result<CurrentCustomer, Problem> {
+    if client.customer().is_err() {
+        client.require(scopes)?;
+    }
+    if !find_user(client, id).await?.is_approved {
+        return Err(Problem::conflict("User is not approved yet."));
+    }
+    let owner = client.act_for(id).await?;
+    let owner = owner.ok_or_else(|| Problem::conflict("The user's account is closed."))?;
+    if owner.account(Some(&id.to_string()))?.1.currency != currency()? {
+        return Err(Problem::conflict("The user's account is not in INR."));
+    }
+    Ok(owner)
+}
+
+/// Files an account application, which the back office lists too.
+pub(crate) async fn register(
+    client: &Client,
+    name: &str,
+    email: &str,
+) -> Result<CustomerId, Problem> {
+    client.require(&[ApiScope::Manage])?;
+    let email = validate::email(email).ok_or_else(|| Problem::input("Invalid email format."))?;
+    let id = random()?;
+    let holder = Holder {
+        id,
+        phone: Phone::placeholder(&id),
+        name: validate::name(name)?,
+        currency: currency()?.code(),
+        tier: 0,
+        since: client.app.clock.now(),
+        state: State::Applied,
+    };
+    let is_new = client.app.with_db(move |db| {
+        if !customer_details::claim_email(db, &id, &email)? {
+            return Ok(false);
+        }
+        let mut all = compat::application_stmts(&holder, &Details { email, ..Details::default() })?;
+        all.push(USERS.adding(&id, Some(id), &id)?);
+        db.change(&all).map(|_| true)
+    });
+    is_new.await?.then_some(CustomerId(id)).ok_or_else(profile::email_taken)
+}
+
+pub(crate) async fn approve(client: &Client, id: CustomerId) -> Result<(), Problem> {
+    client.require(&[ApiScope::Manage])?;
+    // An interrupted approval leaves an active login without an account in the journal.
+    let is_open = client.app.bank.ask(move |bank| bank.customers().get(&id).is_some()).await?;
+    if find_user(client, id).await?.is_approved && is_open {
+        return Err(Problem::conflict("User is already approved").with_code("approved"));
+    }
+    let body = json!({ "tier": APPROVED_TIER });
+    client.post("/v1/holders/{id}/approve", &id.to_string(), body).await.map(drop)
+}
+
+pub(crate) async fn users(client: &Client) -> Result<Vec<User>, Problem> {
+    client.require(&[ApiScope::Read])?;
+    let read = client.app.with_db_at(|db, now| {
+        let ids = USERS.all(db)?.into_iter();
+        ids.filter_map(|id| read_user(db, CustomerId(id), now).transpose()).collect()
+    });
+    read.await
+}
+
+/// Returns a user's online and offline balances.
+pub(crate) async fn user_balances(client: &Client, id: CustomerId) -> Result<[u64; 2], Problem> {
+    if client.customer().is_err() {
+        client.require(&[ApiScope::Read])?;
+    }
+    find_user(client, id).await?;
+    balances(&client.app, [id, offline_account(id)]).await
+}
+
+/// Books a deposit, and returns the new online balance.
+pub(crate) async fn deposit(
+    client: &Client,
+    reference: [u8; 16],
+    id: CustomerId,
+    minor: u64,
+) -> Result<u64, Problem> {
+    client.require(&[ApiScope::TakePayments])?;
+    act_for(client, id, &[]).await?;
+    let body = json!({ "amount_minor": minor, "reference": PaymentId(reference).to_string() });
+    client.post("/v1/accounts/{id}/fund", &id.to_string(), body).await?;
+    Ok(balances(&client.app, [id]).await?[0])
+}
+
+async fn open_offline_account(app: &Service, id: CustomerId, name: String) -> Result<(), Problem> {
+    let (customer, currency) = (offline_account(id), currency()?);
+    let name = validate::name(&format!("{name} (offline)")).unwrap_or(name);
+    let is_closed = app.with_db(move |db| {
+        if db.account(&customer)?.is_none() {
+            db.name(&[(customer, AccountRow { name, currency })])?;
+        }
+        Ok(notes::closed(db, &customer)?.is_some() || holders::holder_of(db, &customer)?.is_some())
+    });
+    if is_closed.await? {
+        return Err(Problem::conflict("The bank has closed the offline wallet."));
+    }
+    app.bank.handle(vec![Input::OpenCustomer { customer }]).await?;
+    let access = Access::Assigned { holder: id.0 };
+    recovery_records::record(app, Fact::Access { account: customer, access }).await?;
+    app.with_db(move |db| holders::link_account(db, &id.0, &customer)).await?;
+    app.state.invalidate_caches();
+    Ok(())
+}
+
+/// Pays from one of a user's accounts. A fraud rule may hold the payment for review.
+async fn pay_from(
+    client: &Client,
+    me: &CurrentCustomer,
+    reference: [u8; 16],
+    [from, to]: [CustomerId; 2],
+    (minor, place): (u64, Option<Place>),
+) -> Result<Payment, Problem> {
+    let body = json!({
+        "from": from.to_string(), "to": to.to_string(), "amount_minor": minor, "place": place,
+        "may_wait": true,
+    });
+    match native::post(client.call(me, reference), "/v1/payments", body).await {
+        Err(refused) if refused.has_code("funds") => {
+            let [available] = balances(&client.app, [from]).await?;
+            Err(refused.with_params(json!({ "available_minor": available })))
+        }
+        Err(refused) => Err(refused),
+        Ok(paid) => {
+            client.audit(reference, from, minor).await;
+            Ok(paid)
+        }
+    }
+}
+
+/// Moves money to the offline balance, and returns that balance.
+pub(crate) async fn transfer_to_offline(
+    client: &Client,
+    reference: [u8; 16],
+    id: CustomerId,
+    minor: u64,
+) -> Result<u64, Problem> {
+    let (app, offline) = (&client.app, offline_account(id));
+    let mut me = act_for(client, id, &[ApiScope::PayOut]).await?;
+    if !me.owns(&offline) {
+        let _guard = super::lock_account(app, id).await;
+        if !act_for(client, id, &[]).await?.owns(&offline) {
+            open_offline_account(app, id, me.name()).await?;
+        }
+        me = act_for(client, id, &[]).await?;
+    }
+    pay_from(client, &me, reference, [id, offline], (minor, None)).await?;
+    Ok(balances(app, [offline]).await?[0])
+}
+
+fn code_reference(user: CustomerId, code: &str) -> [u8; 16] {
+    derive_id("hundi 2026 offline code", &[&user.0, code.as_bytes()].concat())
+}
+
+/// Returns a user's unused codes, and issues a new batch once all are used.
+pub(crate) async fn codes(client: &Client, id: CustomerId) -> Result<Vec<String>, Problem> {
+    let app = &client.app;
+    if !act_for(client, id, &[ApiScope::PayOut]).await?.owns(&offline_account(id)) {
+        return Ok(Vec::new());
+    }
+    let _guard = super::lock_account(app, id).await;
+    let mut unused = Vec::new();
+    for Code { text, is_claimed } in app.with_db(move |db| CODES.about(db, &id.0)).await? {
+        let reference = code_reference(id, &text);
+        if lookup::find_posted(app, reference).await?.is_some() {
+            app.with_db(move |db| CODES.forget(db, &reference)).await?;
+        } else if !is_claimed {
+            unused.push(text);
+        }
+    }
+    let mut inserts = Vec::new();
+    for _ in 0..if unused.is_empty() { CODES_PER_BATCH } else { 0 } {
+        let letter = |byte: &u8| char::from(ALPHABET[usize::from(byte % 32)]);
+        let text: String = random()?[..CODE_CHARS].iter().map(letter).collect();
+        let code = Code { text: text.clone(), is_claimed: false };
+        inserts.push(CODES.adding(&code_reference(id, &text), Some(id.0), &code)?);
+        unused.push(text);
+    }
+    if !inserts.is_empty() {
+        app.with_db(move |db| db.change(&inserts)).await?;
+    }
+    unused.sort();
+    Ok(unused)
+}
+
+/// A user's payment to a vendor.
+#[derive(Debug)]
+pub(crate) struct Purchase {
+    pub(crate) user: CustomerId,
+    pub(crate) vendor: u32,
+    pub(crate) minor: u64,
+    pub(crate) place: Place,
+}
+
+/// Returns whether a vendor is approved, or `None` if it has not registered.
+async fn is_approved(app: &Service, vendor: u32) -> Result<Option<bool>, Problem> {
+    let store = store_account(vendor);
+    if find_open_account(app, store).await?.is_none() {
+        return Ok(None);
+    }
+    app.with_db(move |db| {
+        let is_verified = notes::shop_verified_at(db, &store)?.is_some();
+        Ok(risk::place(db, &store)?.map(|_| is_verified))
+    })
+    .await
+}
+
+async fn approved_store(app: &Service, vendor: u32) -> Result<CustomerId, Problem> {
+    match is_approved(app, vendor).await? {
+        Some(true) => Ok(store_account(vendor)),
+        Some(false) => Err(Problem::conflict("Vendor is not approved yet.")),
+        None => Err(Problem::not_found("Vendor not found")),
+    }
+}
+
+pub(crate) async fn pay_online(
+    client: &Client,
+    reference: [u8; 16],
+    Purchase { user, vendor, minor, place }: Purchase,
+) -> Result<Payment, Problem> {
+    let me = act_for(client, user, &[ApiScope::PayOut]).await?;
+    let store = approved_store(&client.app, vendor).await?;
+    pay_from(client, &me, reference, [user, store], (minor, Some(place))).await
+}
+
+/// Pays from the offline balance, and uses up the code.
+pub(crate) async fn pay_offline(
+    client: &Client,
+    code: &str,
+    Purchase { user, vendor, minor, place }: Purchase,
+) -> Result<Payment, Problem> {
+    let (app, text) = (&client.app, code.trim().to_ascii_uppercase());
+    let me = act_for(client, user, &[ApiScope::PayOut]).await?;
+    let (store, reference) = (approved_store(app, vendor).await?, code_reference(user, &text));
+    if lookup::find_posted(app, reference).await?.is_some() {
+        // Success would let a second sale of the same price go unpaid.
+        let paid = lookup::read(app, PaymentId(reference)).await?;
+        let (amount, payee) = (show(paid.amount_minor, currency()?), paid.to_name);
+        return Err(Problem::conflict(format!("Code already used for {amount} to {payee}.")));
+    }
+    let set_claimed = async |is_claimed: bool| {
+        let [from, to] =
+            [!is_claimed, is_claimed].map(|is_claimed| Code { text: text.clone(), is_claimed });
+        app.with_db(move |db| CODES.replace(db, &reference, &from, &to)).await
+    };
+    if !set_claimed(true).await? {
+        return Err(Problem::conflict("Invalid code. Transaction failed."));
+    }
+    let ends = [offline_account(user), store];
+    let paid = pay_from(client, &me, reference, ends, (minor, Some(place))).await;
+    if paid.is_err() {
+        set_claimed(false).await?;
+    }
+    paid
+}
+
+pub(crate) async fn register_vendor(
+    client: &Client,
+    vendor: u32,
+    name: &str,
+    place: Place,
+) -> Result<(), Problem> {
+    client.require(&[ApiScope::Manage])?;
+    ScreeningOptions::from_location(Some(place))?;
+    if is_approved(&client.app, vendor).await?.is_some() {
+        return Err(Problem::conflict("Vendor with the same ID already exists."));
+    }
+    let (store, name) = (store_account(vendor), validate::name(name)?);
+    let personal = validate::name(&format!("{name} (personal)")).unwrap_or(name.clone());
+    for (account, name) in [(store, name), (personal_account(vendor), personal)] {
+        let body = json!({ "name": name, "currency": currency()?.code(), "reference": account.to_string() });
+        client.post("/v1/accounts", "", body).await?;
+    }
+    // The location comes last, because it marks the registration as complete.
+    let place = json!({ "place": format!("{:.7},{:.7}", place.latitude, place.longitude) });
+    client.post("/v1/accounts/{id}/place", &store.to_string(), place).await.map(drop)
+}
+
+pub(crate) async fn approve_vendor(client: &Client, vendor: u32) -> Result<(), Problem> {
+    client.require(&[ApiScope::Manage])?;
+    is_approved(&client.app, vendor)
+        .await?
+        .ok_or_else(|| Problem::not_found("Vendor not found"))?;
+    let store = store_account(vendor).to_string();
+    client.post("/v1/accounts/{id}/check", &store, json!({})).await.map(drop)
+}
+
+/// Moves a vendor's takings to its personal account, and returns both balances.
+pub(crate) async fn transfer_to_personal(
+    client: &Client,
+    reference: [u8; 16],
+    vendor: u32,
+    minor: u64,
+) -> Result<[u64; 2], Problem> {
+    client.require(&[ApiScope::PayOut])?;
+    let ends = [approved_store(&client.app, vendor).await?, personal_account(vendor)];
+    let body = json!({
+        "kind": "transfer", "account": ends[0].to_string(), "to": ends[1].to_string(),
+        "amount_minor": minor, "reference": PaymentId(reference).to_string(),
+    });
+    let moved = client.post("/v1/operations", "", body).await;
+    let after = balances(&client.app, ends).await?;
+    match moved {
+        Err(refused) if refused.has_code("funds") => {
+            Err(refused.with_params(json!({ "available_minor": after[0] })))
+        }
+        moved => moved.map(|_| after),
+    }
+}
+
+/// A payment to a vendor that is held for review.
+#[derive(Debug)]
+pub(crate) struct Flagged {
+    pub(crate) review: Review,
+    pub(crate) user: CustomerId,
+    pub(crate) vendor: u32,
+    pub(crate) is_offline: bool,
+    pub(crate) minor: u64,
+}
+
+pub(crate) async fn flagged(client: &Client) -> Result<Vec<Flagged>, Problem> {
+    let Reviews { reviews } = client.get("/v1/reviews", "").await?;
+    let to_vendor = |review: Review| {
+        let paid = review.payment.as_ref().filter(|_| review.matter == ReviewCause::Held)?;
+        let (vendor, minor) = (vendor_of(paid.to.as_ref()?.parse().ok()?)?, paid.amount_minor);
+        let user = review.account.parse().ok()?;
+        Some(Flagged { review, user, vendor, is_offline: false, minor })
+    };
+    let mut all = Vec::from_iter(reviews.into_iter().filter_map(to_vendor));
+    let read = client.app.with_db(move |db| {
+        for it in &mut all {
+            let owner = holders::holder_of(db, &it.user)?.map_or(it.user, |it| CustomerId(it.id));
+            (it.is_offline, it.user) = (it.user == offline_account(owner), owner);
+        }
+        Ok(all)
+    });
+    read.await
+}

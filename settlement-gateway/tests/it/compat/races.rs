@@ -1,0 +1,86 @@
+//! Concurrent requests for one code or token. In the suite `postgres-api` they go to two gateways.
+
+use super::{ALL_SCOPES, Legacy, Reply, api_key, switch, vendor};
+use crate::client::Api;
+use crate::gateway::{Running, audited, balance, init, place};
+use hundi_gateway::config::BackOffice;
+use hundi_gateway::storage::journal::JournalLocation;
+use hundi_node::home::Home;
+use serde_json::json;
+use std::process::Command;
+
+async fn at_two_gateways(system: &str, test: impl FnOnce(&Api, [Legacy; 2]) + Send + 'static) {
+    let dir = tempfile::tempdir().unwrap();
+    let (home, replica) = (init(&dir.path().join("bank")), dir.path().join("bank.replica"));
+    assert!(Command::new("cp").arg("-a").args([home.dir(), &replica]).status().unwrap().success());
+    let mut homes = vec![home];
+    if !matches!(place(&homes[0]).await, JournalLocation::Directory) {
+        homes.push(Home::open(&replica).unwrap());
+    }
+    let mut gateways = Vec::new();
+    for home in &homes {
+        gateways.push(Running::start_for(home, BackOffice::default(), Some(system)).await.0);
+    }
+    let bases = [0, homes.len() - 1].map(|at| gateways[at].earlier.clone().unwrap());
+    let tested = gateways[0].with(move |staff| {
+        staff.ok("/v1/upgrade", &json!({}));
+        let key = api_key(staff, ALL_SCOPES);
+        test(staff, bases.map(|it| Legacy::new(&it).bearer(&key)));
+        audited(staff);
+    });
+    tested.await;
+    for gateway in gateways {
+        gateway.stop().await;
+    }
+}
+
+/// Sends a request to both gateways at once, and returns the sorted statuses.
+fn race(both: &[Legacy; 2], request: impl Fn(&Legacy, usize) -> Reply + Sync) -> [u16; 2] {
+    let mut statuses = std::thread::scope(|scope| {
+        let other = scope.spawn(|| request(&both[1], 1).status);
+        [request(&both[0], 0).status, other.join().unwrap()]
+    });
+    statuses.sort_unstable();
+    statuses
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_of_two_sales_gets_an_offline_code() {
+    at_two_gateways("vendor", |_, both| {
+        let user = vendor::onboard(&both[0]);
+        for code in vendor::codes(&both[0], &user) {
+            assert_eq!(race(&both, |at, _| vendor::pay(at, &user, &code, 10, 12.97)), [200, 400]);
+        }
+        assert_eq!(vendor::balances(&both[1], &user), [800.0, 150.0]);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_of_two_parties_gets_a_qr_code_or_token() {
+    at_two_gateways("switch", |staff, both| {
+        let (ids, first) = (["siti", "ali", "SHOP", "STALL"], &both[0]);
+        let accounts = ids.map(|id| switch::open(staff, first, id, "MYR", 100));
+        for _ in 0..4 {
+            let new = json!({ "qr_type": "merchant", "merchant_id": "SHOP", "amount": 10 });
+            let code = first.post("/api/qr/generate", &new).is(201)["qr_code"]["qr_code_id"].take();
+            let route = |at: &Legacy, who: usize| {
+                let body =
+                    json!({ "qr_code_id": code, "scanner_wallet": "tng", "user_id": ids[who] });
+                at.post("/api/qr/route", &body)
+            };
+            assert_eq!(race(&both, route), [202, 400]);
+            let new = json!({ "token_operation": "create", "user_id": "siti", "amount": 5 });
+            let token = first.post("/api/payoffline", &new).is(201)["token"]["token_id"].take();
+            let redeem = |at: &Legacy, who: usize| {
+                at.post(
+                    "/api/payoffline",
+                    &json!({ "token_id": token, "merchant_id": ids[2 + who] }),
+                )
+            };
+            assert_eq!(race(&both, redeem), [200, 400]);
+        }
+        assert_eq!(accounts[2..].iter().map(|it| balance(staff, it)).sum::<u64>(), 26_000);
+    })
+    .await;
+}

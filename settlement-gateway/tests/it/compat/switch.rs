@@ -1,0 +1,214 @@
+//! SatuPay's API at a real bank.
+
+use super::{ALL_SCOPES, Legacy, api_key, open_routes, start};
+use crate::client::Api;
+use crate::events::text;
+use crate::external::behave;
+use crate::external::seeded::site::Loss;
+use crate::gateway::{DAY, advance, audited, balance};
+use hundi_rails::simulator::Behaviour::{Normal, Reject, StayPending};
+use serde_json::{Value, json};
+
+/// Opens the account of an ID with a balance in whole units.
+pub(super) fn open(staff: &Api, switch: &Legacy, id: &str, currency: &str, major: u64) -> String {
+    let opened =
+        switch.post("/api/accounts", &json!({ "id": id, "name": id, "currency": currency }));
+    let account = text(&opened.is(200)["account"]).to_owned();
+    if major > 0 {
+        staff.ok(&format!("/v1/accounts/{account}/fund"), &json!({ "amount_minor": major * 100 }));
+    }
+    account
+}
+
+fn payment(more: &Value) -> Value {
+    let mut body = json!({
+        "amount": 25.5, "currency": "MYR", "payment_method": "qr", "merchant_id": "SHOP", "user_id": "siti",
+    });
+    body.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
+    body
+}
+
+fn transaction(switch: &Legacy, id: &Value) -> Value {
+    switch.get(&format!("/api/status/{}", text(id))).is(200)["transaction"].take()
+}
+
+#[test]
+fn only_a_key_with_the_right_scopes_moves_money_and_the_audit_log_names_it() {
+    let (site, anonymous) = start("switch", "");
+    let staff = site.staff();
+    assert_eq!(open_routes(&anonymous), ["/health"]);
+    let switch = anonymous.with("x-api-key", &api_key(&staff, ALL_SCOPES));
+    let [siti, shop] =
+        [("siti", 100), ("SHOP", 0)].map(|(id, major)| open(&staff, &switch, id, "MYR", major));
+    let body = payment(&json!({}));
+    anonymous.bearer("sandbox").post("/api/pay", &body).says(401, r#""success":false"#);
+    let reader = anonymous.bearer(&api_key(&staff, &["read"]));
+    reader.post("/api/pay", &body).says(403, "pay_out");
+    reader
+        .post("/api/plugins/risk_checker/toggle", &json!({ "enable": false }))
+        .says(403, "manage");
+    switch.post("/api/qr/demo/tng-boost", &json!({})).says(403, "Only the sandbox");
+    for (more, status, error) in [
+        (json!({ "user_id": null }), 400, "Missing required field: user_id"),
+        (json!({ "user_id": "nobody" }), 404, "User not found"),
+        (json!({ "merchant_id": "nobody" }), 404, "Merchant not found"),
+        (json!({ "amount": -5 }), 400, "greater than 0"),
+        (json!({ "amount": 0.001 }), 400, "at most 2 decimals"),
+        (json!({ "amount": 100.01 }), 400, "not enough money"),
+        (json!({ "currency": "USD" }), 400, "neither the payer nor the payee"),
+    ] {
+        let refused = switch.post("/api/pay", &payment(&more));
+        assert!(
+            refused.status == status && refused.text.to_lowercase().contains(&error.to_lowercase()),
+            "{refused:?}"
+        );
+    }
+
+    // The phone app sends the amount as a string.
+    let body = payment(&json!({ "amount": "25.5", "metadata": { "table": 7 } }));
+    let [paid, again] =
+        [0; 2].map(|_| switch.with("idempotency-key", "a").post("/api/pay", &body).is(202));
+    assert_eq!((&paid["txn_id"], &paid["status"]), (&again["txn_id"], &json!("completed")));
+    assert_eq!([&siti, &shop].map(|it| balance(&staff, it)), [7_450, 2_550]);
+    let shown = transaction(&reader, &paid["txn_id"]);
+    assert_eq!(
+        (&shown["transaction_metadata"], &shown["user_id"]),
+        (&json!({ "table": 7 }), &json!("siti"))
+    );
+    let log = staff.read("/v1/change-requests").to_string();
+    assert_eq!(log.matches("Key Old system: /api/pay").count(), 1, "{log}");
+
+    let refund = |amount: Value| {
+        switch.post("/api/refund", &json!({ "txn_id": paid["txn_id"], "refund_amount": amount }))
+    };
+    refund(json!(-1)).says(400, "greater than 0");
+    assert_eq!(refund(json!(10)).is(200)["refund_amount"], 10.0);
+    assert_eq!(transaction(&switch, &paid["txn_id"])["status"], "partially_refunded");
+    refund(json!(15.51)).says(400, "15.50 MYR is left");
+    let rest = refund(Value::Null).is(200);
+    assert_eq!(transaction(&switch, &rest["refund_txn_id"])["amount"], 15.5);
+    assert_eq!(refund(Value::Null).is(400)["current_status"], "refunded");
+    switch.post("/api/refund", &json!({ "txn_id": rest["refund_txn_id"] })).is(400);
+    assert_eq!([&siti, &shop].map(|it| balance(&staff, it)), [10_000, 0]);
+
+    // Clients show any success as paid, so a payment is refused instead of held.
+    staff.ok("/v1/risk/large", &json!({ "action": "hold", "above": 10 }));
+    switch.post("/api/pay", &body).says(403, "Nothing was paid");
+    let denied = switch.get("/api/dashboard/logs?plugin=risk_checker&status=warning").is(200);
+    assert_eq!(denied["pagination"]["total_count"], 1);
+    switch.post("/api/dashboard/plugins/risk_checker/toggle", &json!({ "enable": false })).is(200);
+    assert_eq!(switch.get("/api/plugins").is(200)["plugins"]["risk_checker"]["enabled"], false);
+    switch.post("/api/pay", &body).is(202);
+    let summary = reader.get("/api/dashboard/overview").is(200)["summary"].take();
+    assert_eq!(
+        (&summary["total_transactions"], &summary["total_volume_myr"]),
+        (&json!(4), &json!(51.0))
+    );
+    audited(&staff);
+}
+
+#[test]
+fn rails_and_conversion_report_their_real_outcome() {
+    let (site, anonymous) = start("switch", "");
+    let (staff, wallets) = (site.staff(), &site.providers.wallets);
+    let switch = anonymous.bearer(&api_key(&staff, ALL_SCOPES));
+    let [siti, dollars, shop] = [("siti", "MYR", 100), ("siti", "USD", 100), ("SHOP", "MYR", 0)]
+        .map(|(id, currency, major)| open(&staff, &switch, id, currency, major));
+    staff.ok("/v1/rates/refresh", &json!({}));
+    site.provide_ringgit(1_000_000);
+    let paid =
+        switch.post("/api/pay", &payment(&json!({ "amount": 10, "currency": "USD" }))).is(202);
+    let shown = transaction(&switch, &paid["txn_id"]);
+    // The rate of 4 has a mark-up of 2.5 %.
+    assert_eq!([&shown["amount"], &shown["original_amount"]], [39.0, 10.0]);
+    assert_eq!([&dollars, &shop].map(|it| balance(&staff, it)), [9_000, 3_900]);
+    switch
+        .post("/api/refund", &json!({ "txn_id": paid["txn_id"] }))
+        .says(400, "without conversion");
+
+    let over_rail = payment(&json!({ "payment_rail": "boost", "merchant_id": "M123" }));
+    behave(wallets, Reject, Normal);
+    assert_eq!(switch.post("/api/pay", &over_rail).is(402)["status"], "failed");
+    behave(wallets, StayPending, Normal);
+    let pending = switch.post("/api/pay", &over_rail).is(202);
+    assert_eq!((&pending["status"], balance(&staff, &siti)), (&json!("pending"), 10_000 - 2_562));
+    let refund = switch.post("/api/refund", &json!({ "txn_id": pending["txn_id"] })).is(400);
+    assert_eq!(refund["current_status"], "pending");
+    let listed = |filter: &str| {
+        switch.get(&format!("/api/dashboard/transactions?{filter}")).is(200)["pagination"]["total_count"].take()
+    };
+    let filters = [
+        "status=failed",
+        "payment_rail=boost",
+        "start_date=2020-01-01",
+        "end_date=2020-01-01T10:00:00Z",
+    ];
+    assert_eq!(filters.map(listed), [1, 2, 3, 0]);
+    switch.get("/api/dashboard/transactions?start_date=soon").says(400, "start_date");
+    audited(&staff);
+}
+
+#[test]
+fn tokens_and_codes_pay_once_across_restores_and_expire_by_the_banks_clock() {
+    let (mut site, anonymous) = start("switch", "");
+    let switch = anonymous.bearer(&api_key(&site.staff(), ALL_SCOPES));
+    let [siti, ali, shop] = [("siti", 200), ("ali", 100), ("SHOP", 0)]
+        .map(|(id, major)| open(&site.staff(), &switch, id, "MYR", major));
+    let create = |amount: u32| {
+        switch.post("/api/payoffline", &json!({ "token_operation": "create", "user_id": "siti", "amount": amount, "currency": "MYR" }))
+    };
+    create(1_001).says(400, "from 5.00 MYR to 1000.00 MYR");
+    let [token, late] = [50, 20].map(|it| create(it).is(201)["token"]["token_id"].take());
+    let generate = || {
+        let new = json!({ "qr_type": "merchant", "merchant_id": "SHOP", "amount": 30 });
+        switch.post("/api/qr/generate", &new).is(201)["qr_code"]["qr_code_id"].take()
+    };
+    let [code, old] = [generate(), generate()];
+    let listed = switch.get("/api/dashboard/tokens").text;
+    assert!(listed.contains("active") && !listed.contains(text(&token)), "{listed}");
+    site.back_up();
+
+    let redeem = |token: &Value| {
+        switch.post("/api/payoffline", &json!({ "token_id": token, "merchant_id": "SHOP" }))
+    };
+    let route = |code: &Value, user: &str| {
+        switch.post(
+            "/api/qr/route",
+            &json!({ "qr_code_id": code, "scanner_wallet": "tng", "user_id": user }),
+        )
+    };
+    switch
+        .post("/api/payoffline", &json!({ "token_id": token }))
+        .says(400, "Missing required field: merchant_id");
+    switch
+        .post("/api/payoffline", &json!({ "token_id": token, "token_operation": "validate" }))
+        .is(400);
+    redeem(&json!(format!("{}000000000000", &text(&token)[..15]))).says(404, "Token not found");
+    let keyed = || {
+        switch
+            .with("idempotency-key", "k")
+            .post("/api/payoffline", &json!({ "token_id": token, "merchant_id": "SHOP" }))
+    };
+    let redeemed = keyed().is(200)["txn_id"].take();
+    assert_eq!(keyed().is(200)["txn_id"], redeemed);
+    let paid = route(&code, "siti").is(202)["transaction"]["txn_id"].take();
+    for loss in Loss::ALL {
+        site.recover(loss);
+        assert_eq!(redeem(&token).is(400)["reason"], "already_used");
+        route(&code, "ali").says(400, "Another user has paid this code");
+        assert_eq!(route(&code, "siti").is(202)["transaction"]["txn_id"], paid);
+        assert_eq!(transaction(&switch, &redeemed)["amount"], 50.0);
+        assert_eq!(
+            [&siti, &ali, &shop].map(|it| balance(&site.staff(), it)),
+            [10_000, 10_000, 8_000]
+        );
+    }
+    advance(&site.staff(), DAY + 1);
+    assert_eq!(redeem(&late).is(400)["reason"], "expired");
+    route(&old, "siti").says(400, "expired");
+    assert_eq!(
+        switch.post("/api/qr/scan", &json!({ "qr_code_id": old })).is(400)["qr_status"],
+        "expired"
+    );
+    audited(&site.staff());
+}

@@ -1,0 +1,175 @@
+//! PayFlow's API at a real bank.
+
+use super::{Legacy, api_key, open_routes, start};
+use crate::events::text;
+use crate::external::behave;
+use crate::external::seeded::site::Loss;
+use crate::gateway::{advance, audited};
+use hundi_rails::Status;
+use hundi_rails::simulator::Behaviour::{Normal, Reject, StayPending};
+use hundi_transports::conformance::PATIENCE;
+use serde_json::{Value, json};
+use std::net::TcpStream;
+use tokio_tungstenite::tungstenite::{self, Message, WebSocket};
+
+const CREDENTIALS: &str = "email=johndoe%40example.com&password=strongpassword123";
+
+/// Registers the documented user. Returns their ID and token.
+pub(super) fn register(wallet: &Legacy) -> (String, String) {
+    let user = wallet.form("/api/v1/auth/register", CREDENTIALS).is(200);
+    assert_eq!((&user["hashed_password"], &user["wallet"]["balance"]), (&json!(""), &json!(0.0)));
+    let login = wallet.form("/api/v1/auth/login", CREDENTIALS).is(200);
+    (text(&user["_id"]).to_owned(), text(&login["access_token"]).to_owned())
+}
+
+pub(super) fn subscribe(wallet: &Legacy, first: &Value) -> WebSocket<TcpStream> {
+    let address = wallet.base.trim_start_matches("http://");
+    let stream = TcpStream::connect(address).unwrap();
+    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    let (mut socket, _) = tungstenite::client(format!("ws://{address}/ws/wallet"), stream).unwrap();
+    socket.send(Message::text(first.to_string())).unwrap();
+    socket
+}
+
+/// Returns the next message, or the code with which the socket closes.
+pub(super) fn receive(socket: &mut WebSocket<TcpStream>) -> Value {
+    match socket.read().unwrap() {
+        Message::Close(frame) => u16::from(frame.unwrap().code).into(),
+        message => serde_json::from_slice(&message.into_data()).unwrap(),
+    }
+}
+
+pub(super) fn balance(user: &Legacy) -> Value {
+    user.get("/wallet/").is(200)["balance"].take()
+}
+
+#[test]
+fn only_the_provider_decides_a_deposit_and_only_its_owner_hears_the_amount() {
+    let (site, wallet) = start("wallet", "");
+    let (staff, provider) = (site.staff(), &site.providers.flutterwave);
+    let open = [
+        "/",
+        "/auth/login",
+        "/auth/register",
+        "/health",
+        "/wallet/flutterwave/callback",
+        "/wallet/flutterwave/webhook",
+        "/wallet/withdraw/success/1",
+    ];
+    let mut found = open_routes(&wallet);
+    found.sort();
+    assert_eq!(found, open);
+    wallet
+        .with("x-api-key", &api_key(&staff, &["read"]))
+        .get("/wallet/flutterwave/get-banks")
+        .says(200, "Access Bank");
+    let (id, token) = register(&wallet);
+    let user = wallet.bearer(&token);
+    wallet.form("/auth/register", CREDENTIALS).says(409, "ObjectAlreadyExistsError");
+    wallet
+        .form("/auth/login", "email=johndoe%40example.com&password=wrong")
+        .says(401, "CredentialError");
+    assert_eq!(
+        wallet.form("/auth/login", "email=x").is(422)["detail"][1]["loc"],
+        json!(["body", "password"])
+    );
+    for body in ["amount=0", "amount=1.005", "amount=ten", "amount=5&currency=USD"] {
+        assert!(user.form("/wallet/fund", body).is(422)["detail"][0]["msg"].is_string(), "{body}");
+    }
+
+    let reference = user.form("/wallet/fund", "amount=400").is(200)["tx_ref"].take();
+    let callback = |status: &str| {
+        wallet.get(&format!(
+            "/wallet/flutterwave/callback?tx_ref={}&status={status}",
+            text(&reference)
+        ))
+    };
+    let webhook = |is_authentic| {
+        let sent = provider.webhook(text(&reference), Status::Succeeded, is_authentic);
+        let hash = &sent.headers.iter().find(|(name, _)| name == "verif-hash").unwrap().1;
+        let body = serde_json::from_slice(&sent.body).unwrap();
+        assert_eq!(
+            wallet
+                .with("verif-hash", hash)
+                .post("/api/v1/wallet/flutterwave/webhook", &body)
+                .status,
+            200
+        );
+    };
+    let mut sockets =
+        [json!({ "tx_ref": reference }), json!({ "tx_ref": reference, "token": token })]
+            .map(|it| subscribe(&wallet, &it));
+    [false, true].into_iter().for_each(webhook);
+    for claimed in ["successful", "cancelled"] {
+        callback(claimed).says(200, "Payment in progress");
+    }
+    assert_eq!(balance(&user), 0.0);
+    provider.pay_checkout(text(&reference), None);
+    [true, true].into_iter().for_each(webhook);
+    let [stranger, owner] = sockets.each_mut().map(receive);
+    assert_eq!(
+        owner,
+        json!({
+            "status": "success", "message": "Wallet funded successfully.", "tx_ref": reference,
+            "user_id": id, "amount": 400.0, "currency": "NGN",
+        })
+    );
+    assert_eq!(
+        [&stranger["status"], &stranger["amount"], &stranger["user_id"]],
+        [&json!("success"), &Value::Null, &Value::Null]
+    );
+    callback("cancelled").says(200, "Payment successful");
+    assert_eq!(balance(&user), 400.0);
+    assert_eq!(
+        [json!({}), json!({ "tx_ref": "other" })].map(|it| receive(&mut subscribe(&wallet, &it))),
+        [1003, 1008]
+    );
+
+    advance(&staff, 1_801);
+    user.get("/auth/me").says(401, "CredentialError");
+    audited(&staff);
+}
+
+#[test]
+fn a_withdrawal_is_held_paid_once_across_restores_and_never_shown_as_paid_early() {
+    let (mut site, wallet) = start("wallet", "");
+    let (id, token) = register(&wallet);
+    let user = wallet.bearer(&token);
+    site.staff().ok(&format!("/v1/accounts/{id}/fund"), &json!({ "amount_minor": 50_000 }));
+    let withdraw = |key: &str, account: &str, amount: u32| {
+        let body = format!("bank_code=044&account_number={account}&amount={amount}&currency=NGN");
+        user.with("idempotency-key", key).form("/wallet/withdraw", &body)
+    };
+    withdraw("a", "0690000000", 100).says(400, "BankVerificationError");
+    withdraw("a", "0690000031", 489 + 1).says(403, "WalletError");
+    assert_eq!(user.act("/wallet/toggle-activity").is(200)["is_active"], false);
+    withdraw("a", "0690000031", 100).says(403, "paused");
+    assert_eq!(user.act("/wallet/toggle-activity").is(200)["is_active"], true);
+    behave(&site.providers.flutterwave, Reject, Normal);
+    withdraw("b", "0690000031", 100).says(417, "TransactionError");
+    behave(&site.providers.vtpass, Reject, Normal);
+    user.form("/airtime/purchase", "phone_number=08012345678&amount=100&service_id=mtn")
+        .says(402, "PaymentFailedError");
+    assert_eq!(balance(&user), 500.0);
+    site.back_up();
+
+    behave(&site.providers.flutterwave, StayPending, Normal);
+    let page = withdraw("c", "0690000031", 100).location;
+    for loss in Loss::ALL {
+        site.recover(loss);
+        let again = withdraw("c", "0690000031", 100);
+        assert_eq!(
+            (again.status, again.location, balance(&user)),
+            (303, page.clone(), json!(389.25))
+        );
+        wallet.get(&page).says(200, "Withdrawal in progress");
+    }
+    let reference = page.rsplit('/').next().unwrap();
+    let mut socket = subscribe(&wallet, &json!({ "tx_ref": reference }));
+    site.providers.flutterwave.settle(reference, Status::Failed);
+    advance(&site.staff(), 600);
+    assert_eq!(receive(&mut socket)["status"], "failed");
+    wallet.get(&page).says(400, "Withdrawal failed");
+    assert_eq!(balance(&user), 500.0);
+    audited(&site.staff());
+}

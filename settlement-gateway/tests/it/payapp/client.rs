@@ -1,0 +1,105 @@
+//! Responses judged by what the app does with them: it never resends a rejected payment, ignores a
+//! 401, and spends every limit that it is told.
+
+use super::{at_bank, online};
+use crate::events::text;
+use crate::gateway::{DAY, advance};
+use serde_json::{Value, json};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_session_lasts_while_it_is_used() {
+    at_bank(|bank| {
+        let (asha, shop) = (bank.user("asha", 1_000), bank.shop("chai"));
+        for _ in 0..2 {
+            advance(&bank.staff, 88 * DAY);
+            assert_eq!(asha.sync(&asha.blob(&shop, 10.0)), "accepted: Settled");
+        }
+        let advice = "Could not validate credentials. Log out, then log in again";
+        shop.refused("/api/payments/online", &online(&asha, 1.0), 401, advice);
+        bank.counter.with_token(&asha.token).ok("/v1/logins/end", &json!({}));
+        asha.refused("/api/auth/me", &Value::Null, 401, "Could not validate credentials");
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_temporary_cause_rejects_a_payment() {
+    at_bank(|bank| {
+        let (asha, ravi, shop) = (bank.user("asha", 125), bank.user("ravi", 1), bank.shop("chai"));
+        let rule =
+            |action| bank.staff.ok("/v1/risk/large", &json!({ "action": action, "above": 5 }));
+        let blobs = [0; 12].map(|_| asha.blob(&shop, 10.0));
+        let sync = |app: &super::App| {
+            let all = app.post("/api/offline/sync", &json!({ "blobs": blobs }))["results"].take();
+            let mut all = Vec::from_iter(
+                all.as_array().unwrap().iter().map(|it| text(&it["status"]).to_owned()),
+            );
+            all.sort();
+            all.dedup();
+            all
+        };
+        assert_eq!(sync(&ravi), ["pending"], "another user of the phone");
+        rule("refuse");
+        assert_eq!(sync(&asha), ["pending"], "a rule that the bank may change");
+        rule("hold");
+        assert_eq!(sync(&asha), ["pending"], "more than ten held payments");
+        let short = asha.blob(&shop, 30.0);
+        assert!(asha.sync(&short).starts_with("pending"), "money that a review may return");
+        advance(&bank.staff, 4 * DAY);
+        crate::gateway::until(&bank.staff, "/v1/holds", |it| it["holds"] == json!([]));
+        assert_eq!(sync(&asha), ["pending"], "reviews that nobody decided in time");
+        rule("off");
+        for review in bank.staff.read("/v1/reviews")["reviews"].as_array().unwrap() {
+            bank.staff.ok(&format!("/v1/reviews/{}/clear", text(&review["id"])), &json!({}));
+        }
+        assert_eq!([sync(&asha), sync(&shop)], [&["accepted", "duplicate"][..], &["duplicate"]]);
+        assert_eq!(
+            (bank.booked(&shop), &*asha.sync(&short)),
+            (12_000, "rejected: Insufficient balance")
+        );
+
+        let last = asha.blob(&shop, 5.0);
+        bank.on(&asha, "pause", &json!({}));
+        assert!(asha.sync(&last).starts_with("pending"));
+        advance(&bank.staff, 30 * DAY);
+        assert!(asha.sync(&last).starts_with("rejected"), "nothing is pending for ever");
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_limit_counts_whichever_route_has_told_it() {
+    at_bank(|bank| {
+        let shop = bank.shop("chai");
+        for (name, method, path) in [
+            ("asha", "POST", "/api/tokens/request"),
+            ("ravi", "GET", "/api/tokens/active"),
+            ("sita", "GET", "/api/auth/me"),
+        ] {
+            let user = bank.user(name, 9_000);
+            let body = if method == "GET" { Value::Null } else { json!({}) };
+            assert_eq!(user.ask(method, path, &body).1["offline_limit"], 500.0);
+            bank.on(&user, "dispute", &json!({ "note": "Goods were missing" }));
+            assert_eq!(user.get("/api/user/offline-limit")["limit"], 0.0);
+            assert_eq!(user.sync(&user.blob(&shop, 500.0)), "accepted: Settled", "{path}");
+        }
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_balance_that_the_app_shows_can_be_paid_online() {
+    at_bank(|bank| {
+        let (asha, shop) = (bank.user("asha", 1_000), bank.shop("chai"));
+        for amount in [500.0, 10.0, 490.0] {
+            let factors = asha.post("/api/tokens/request", &json!({}))["risk_factors"].take();
+            assert!(
+                factors.as_object().unwrap().values().all(|it| it.as_f64().unwrap().abs() <= 0.35)
+            );
+            asha.pay(&shop, amount);
+        }
+        asha.refused("/api/payments/online", &online(&shop, 0.01), 400, "Insufficient balance");
+        assert_eq!([asha.balance(), shop.balance()], [0.0, 1_000.0]);
+    })
+    .await;
+}
