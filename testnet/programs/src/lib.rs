@@ -72,7 +72,7 @@ impl Binaries {
 /// immediately.
 pub fn known_by(command: &OsStr) -> (&'static str, &'static [&'static str]) {
     match command.to_str() {
-        Some("try" | "demo") => (TOWN, &[HUNDI, GATEWAY]),
+        Some("try" | "demo" | "cluster") => (TOWN, &[HUNDI, GATEWAY]),
         Some("page" | "postgres") => (TOWN, &[]),
         _ => (JUDGES, &[]),
     }

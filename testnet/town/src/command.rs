@@ -1,6 +1,7 @@
-//! The `try`, `page`, `postgres` and `demo` commands, and the exit codes of all commands: 0
-//! success, 1 a failed expectation, 2 usage error, 3 missing prerequisite, 130 interrupted.
+//! The `try`, `page`, `postgres`, `demo` and `cluster` commands, and the exit codes of all commands:
+//! 0 success, 1 a failed expectation, 2 usage error, 3 missing prerequisite, 130 interrupted.
 
+use crate::cluster::{self, ClusterArgs};
 use crate::demo::{self, Options};
 use crate::page;
 use crate::table::{self, Table};
@@ -57,6 +58,11 @@ pub enum Command {
     ///
     /// Two villages trade offline, a double spender is caught, and the bank settles the payments.
     Demo(DemoArgs),
+    /// Run a highly available bank, or its failover drill.
+    ///
+    /// Starts three gateways on three PostgreSQL servers under Patroni and etcd, with synchronous
+    /// replication.
+    Cluster(ClusterArgs),
 }
 
 /// Options of the demo.
@@ -91,6 +97,7 @@ impl Command {
             Self::Page { dir, quick } => make_page(dir, quick),
             Self::Postgres { command } => beside_postgres(&command),
             Self::Demo(args) => demo(args),
+            Self::Cluster(args) => cluster::run(&args).unwrap_or_else(|error| lacks(&error)),
         }
     }
 }

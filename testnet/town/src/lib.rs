@@ -1,9 +1,10 @@
 //! Local clusters of real hundi processes, for demos and tests. [`town`] manages the processes,
-//! [`table`] is the playground, [`demo`] is the scripted demo, and [`page`] builds the web wallet.
-//! [`command`] exposes them as `hundi-testnet` commands.
+//! [`table`] is the playground, [`demo`] is the scripted demo, [`cluster`] is a highly available
+//! bank, and [`page`] builds the web wallet. [`command`] exposes them as `hundi-testnet` commands.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+pub mod cluster;
 pub mod command;
 pub mod demo;
 pub mod page;

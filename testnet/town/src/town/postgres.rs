@@ -49,9 +49,9 @@ pub struct Server {
 
 /// Somebody who is not root.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct User {
-    uid: u32,
-    gid: u32,
+pub(crate) struct User {
+    pub(crate) uid: u32,
+    pub(crate) gid: u32,
 }
 
 impl Server {
@@ -62,7 +62,7 @@ impl Server {
     /// When the machine lacks PostgreSQL (the error names the package), or the server's user cannot
     /// use the directory.
     pub fn start(dir: Option<&Path>) -> Result<Self> {
-        let binaries = find_binaries(std::env::var_os(BINARIES).as_deref())?;
+        let binaries = server_binaries()?;
         let user = unprivileged()?;
         let mut builder = tempfile::Builder::new();
         // Whoever may open the socket is the cluster's superuser.
@@ -235,6 +235,11 @@ fn log(dir: &Path) -> PathBuf {
     dir.join("log")
 }
 
+/// Finds the directory of PostgreSQL's server programs.
+pub(crate) fn server_binaries() -> Result<PathBuf> {
+    find_binaries(std::env::var_os(BINARIES).as_deref())
+}
+
 /// The directory of the server's programs: the one that is named, or else the one that `pg_config`
 /// says, or else Debian's newest.
 fn find_binaries(named: Option<&OsStr>) -> Result<PathBuf> {
@@ -266,7 +271,7 @@ fn debian() -> Vec<PathBuf> {
 }
 
 /// Whom the server runs as; nobody else where the judge is not root.
-fn unprivileged() -> Result<Option<User>> {
+pub(crate) fn unprivileged() -> Result<Option<User>> {
     if !geteuid().is_root() {
         return Ok(None);
     }
@@ -283,7 +288,7 @@ fn user_named(users: &str, name: &str) -> Option<User> {
 }
 
 /// That everybody may pass through the directories above this one.
-fn check_open(dir: &Path) -> Result<()> {
+pub(crate) fn check_open(dir: &Path) -> Result<()> {
     for above in dir.ancestors().skip(1).filter(|above| !above.as_os_str().is_empty()) {
         let mode = above.metadata().with_context(|| format!("{}", above.display()))?.mode();
         ensure!(

@@ -1,0 +1,116 @@
+//! A customer API client that fails over between gateways, and the customers who use it.
+
+use super::gateways::{Gateways, PUBLIC_PORT};
+use super::network::{Host, Network};
+use crate::town::process::check_interrupted;
+use anyhow::{Context, Result, bail, ensure};
+use hundi_transports::conformance::PATIENCE;
+use serde_json::{Value, json};
+use std::time::{Duration, Instant};
+
+/// Every account's opening balance, more than a drill can spend.
+pub(super) const OPENING_MINOR: u64 = 1_000_000_000;
+/// How long a paying customer waits for one gateway before trying the next.
+pub(super) const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(3);
+pub(super) const RETRY_DELAY: Duration = Duration::from_millis(100);
+
+#[derive(Clone, Debug)]
+pub(super) struct Customer {
+    pub(super) account: String,
+    pub(super) token: String,
+}
+
+/// A request to the customer API. Without a body it is a GET.
+#[derive(Debug, Default)]
+pub(super) struct Request<'r> {
+    pub(super) path: &'r str,
+    pub(super) token: &'r str,
+    pub(super) key: Option<String>,
+    pub(super) body: Option<Value>,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Api {
+    agent: ureq::Agent,
+    urls: [String; 3],
+}
+
+impl Api {
+    pub(super) fn new(network: &Network) -> Self {
+        let config = ureq::Agent::config_builder().http_status_as_error(false).proxy(None);
+        let urls = Host::GATEWAYS.map(|host| format!("http://{}:{PUBLIC_PORT}", network.ip(host)));
+        Self { agent: config.build().into(), urls }
+    }
+
+    pub(super) fn url(&self, gateway: usize) -> &str {
+        &self.urls[gateway]
+    }
+
+    /// Sends a request once. Returns `None` if there is no response or a retryable error, and fails
+    /// if the gateway rejects the request for good.
+    pub(super) fn attempt(
+        &self,
+        gateway: usize,
+        request: &Request<'_>,
+        timeout: Duration,
+    ) -> Result<Option<Value>> {
+        let url = format!("{}{}", self.urls[gateway], request.path);
+        let method = if request.body.is_some() { "POST" } else { "GET" };
+        let mut head = ureq::http::Request::builder().method(method).uri(&url);
+        head = head.header("authorization", format!("Bearer {}", request.token));
+        if let Some(key) = &request.key {
+            head = head.header("idempotency-key", key);
+        }
+        let body = request.body.as_ref().map(Value::to_string).unwrap_or_default();
+        let message = head.header("content-type", "application/json").body(body)?;
+        let message = self.agent.configure_request(message).timeout_global(Some(timeout)).build();
+        let Ok(mut response) = self.agent.run(message) else { return Ok(None) };
+        let Ok(body) = response.body_mut().read_json::<Value>() else { return Ok(None) };
+        match response.status().as_u16() {
+            200 => Ok(Some(body)),
+            _ if body["retryable"] == true => Ok(None),
+            status => bail!("{method} {url} was rejected with {status}: {body}"),
+        }
+    }
+
+    /// Retries a request at one gateway until it succeeds.
+    pub(super) fn send(&self, gateway: usize, request: &Request<'_>) -> Result<Value> {
+        let deadline = Instant::now() + PATIENCE;
+        loop {
+            if let Some(body) = self.attempt(gateway, request, PATIENCE)? {
+                return Ok(body);
+            }
+            check_interrupted()?;
+            ensure!(Instant::now() < deadline, "{} does not respond", self.urls[gateway]);
+            std::thread::sleep(RETRY_DELAY);
+        }
+    }
+}
+
+/// Registers, approves and funds a customer. Customer 0 is the shop.
+pub(super) fn open(gateways: &Gateways<'_>, api: &Api, number: usize) -> Result<Customer> {
+    let name = if number == 0 { "Shop".to_owned() } else { format!("Customer {number}") };
+    let post = |path, body| api.send(0, &Request { path, body: Some(body), ..Request::default() });
+    let phone = format!("+9198765{number:05}");
+    post("/v1/customers", json!({ "name": name, "phone": phone, "currency": "INR" }))?;
+    let (account, link) = gateways.admin(0, |admin| {
+        let list: Value = admin.get("/v1/holders")?;
+        let mut holders = list["holders"].as_array().into_iter().flatten();
+        let holder = holders.find(|it| it["name"] == name).context("an application is missing")?;
+        let path = format!("/v1/holders/{}/approve", text(holder, "holder")?);
+        let approved: Value = admin.post(&path, &json!({ "tier": 3 }))?;
+        let (account, fund) =
+            (text(&approved, "account")?, json!({ "amount_minor": OPENING_MINOR }));
+        admin.post::<Value>(&format!("/v1/accounts/{account}/fund"), &fund)?;
+        Ok((account, text(&approved, "url")?))
+    })?;
+    let (_, secret) = link.split_once("#set=").context("a password link has no secret")?;
+    // Only the token is used, so the password can be the link's random secret.
+    let login = post("/v1/passwords", json!({ "secret": secret, "password": secret }))?;
+    Ok(Customer { account, token: text(&login, "token")? })
+}
+
+/// Reads a string field of a response.
+pub(super) fn text(object: &Value, field: &str) -> Result<String> {
+    Ok(object[field].as_str().with_context(|| format!("no `{field}` in {object}"))?.to_owned())
+}
