@@ -61,6 +61,9 @@ pub(crate) struct HighWater {
     db: Arc<dyn Database>,
     clock: Clock,
     mark: Mutex<Option<Mark>>,
+    /// The last event read from the journal since the last unit of work ended. Until the next one
+    /// ends, it may be unreplicated, and so unacknowledged: losing it must not halt the bank.
+    observed: Mutex<Option<Mark>>,
     /// The high-water mark last written to disk, used to skip redundant writes.
     saved: Mutex<Option<Mark>>,
 }
@@ -85,13 +88,23 @@ impl HighWater {
             place: path.display().to_string(),
             error: format!("{error}; remove it if the database has lost nothing"),
         })?;
-        Ok(Self { path, db: register, clock, mark: Mutex::new(mark), saved: Mutex::new(mark) })
+        let (mark, saved) = (Mutex::new(mark), Mutex::new(mark));
+        Ok(Self { path, db: register, clock, mark, observed: Mutex::default(), saved })
     }
 
-    /// Advances the in-memory high-water mark to the last of these committed events.
+    /// Notes other gateways' events. They count once the unit of work that read them has ended.
+    pub(crate) fn observe(&self, remote: &[Event]) {
+        if let Some(last) = remote.last() {
+            *locked(&self.observed) = Some(Mark::from_event(last));
+        }
+    }
+
+    /// Advances the in-memory high-water mark after a unit of work: to the last event that it
+    /// committed, or else to the last that it observed.
     pub(crate) fn raise(&self, committed: &[Event]) {
-        if let Some(last) = committed.last() {
-            *locked(&self.mark) = Some(Mark::from_event(last));
+        let observed = locked(&self.observed).take();
+        if let Some(last) = committed.last().map(Mark::from_event).or(observed) {
+            *locked(&self.mark) = Some(last);
         }
     }
 
@@ -128,15 +141,15 @@ impl HighWater {
     }
 
     /// Halts payment processing if the journal has lost the last event that this gateway saw
-    /// committed. Then moves the high-water mark to the journal's last event, halted or not.
+    /// committed. Otherwise observes the journal's last event.
     fn enforce(
         &self,
         journal: &dyn JournalStore,
         (bank, tally): &mut Loaded,
     ) -> Result<(), LoadError> {
+        *locked(&self.observed) = None;
         let Some(mark) = self.lost_mark(journal, bank)? else {
-            let last = Mark::read(journal, bank, bank.events())?;
-            *locked(&self.mark) = last;
+            *locked(&self.observed) = Mark::read(journal, bank, bank.events())?;
             return Ok(());
         };
         if bank.events() == 0 {

@@ -448,7 +448,7 @@ impl BankThread {
             for event in &unit.events {
                 apply_event(&*self.journal, &mut self.bank, event)?;
             }
-            self.high_water.iter().for_each(|it| it.raise(&unit.events));
+            self.high_water.iter().for_each(|it| it.observe(&unit.events));
             self.monitor.apply_events(&unit.events, &self.bank);
             self.batch.remote_records.extend(unit.records);
         }

@@ -6,6 +6,7 @@ mod gateways;
 mod others;
 mod proxy;
 mod released;
+mod replication;
 mod secure;
 mod versions;
 

@@ -4,7 +4,9 @@
 
 use super::block_on;
 use super::engine::url;
+use super::others::run;
 use super::proxy::Proxy;
+use super::replication::{BARRIERS, CANCEL, count, require_standby};
 use crate::until;
 use hundi_node::client::{Client, ClientError};
 use hundi_node::container;
@@ -410,21 +412,63 @@ fn what_one_gateway_signs_the_neighbours_of_the_other_hear() {
     });
 }
 
+fn copy_while_down(server: &mut Server, from: &Path, to: &Path) {
+    server.kill().unwrap();
+    drop(fs::remove_dir_all(to));
+    assert!(
+        std::process::Command::new("cp").arg("-a").args([from, to]).status().unwrap().success()
+    );
+    server.start_again().unwrap();
+}
+
+fn status(gateway: &Process) -> Value {
+    gateway.client().get("/v1/status").unwrap_or_default()
+}
+
+#[test]
+#[ignore = "postgres: needs postgres"]
+fn losing_a_commit_that_was_visible_but_never_replicated_does_not_stop_the_bank() {
+    let mut bank = Bank::found();
+    let [data, standby] = [bank.server.dir().join("data"), bank.dir("standby")];
+    let [a, b] = NAMES.map(|name| bank.start(name));
+    let opened = a.client().post("/v1/accounts", &json!({ "name": "Asha", "currency": "INR" }));
+    let Account { account, .. } = opened.unwrap();
+    // From here on, every commit waits for a standby, which the copy stands for.
+    require_standby(&bank.server, "absent");
+    copy_while_down(&mut bank.server, &data, &standby);
+    fs::write(standby.join("postgresql.auto.conf"), "").unwrap();
+    let head = |server: &Server| count(server, "SELECT number FROM head WHERE name = 'journal'");
+    let before = head(&bank.server);
+
+    let (client, path) = (a.client().clone(), format!("/v1/accounts/{account}/fund"));
+    let fund = move || client.post::<Value>(&path, &json!({ "amount_minor": 5 }));
+    let mut funding = std::thread::spawn(fund.clone());
+    until("an unreplicated commit is visible", || {
+        if funding.is_finished() {
+            funding = std::thread::spawn(fund.clone());
+        }
+        run(&bank.server, CANCEL);
+        head(&bank.server) > before
+    });
+    // A cancelled wait makes a gateway reload, and so read the commit again.
+    until("both gateways have read it", || count(&bank.server, BARRIERS) >= 2);
+    run(&bank.server, CANCEL);
+    until("both wait again", || count(&bank.server, BARRIERS) >= 2);
+
+    copy_while_down(&mut bank.server, &standby, &data);
+    for (gateway, seed) in [(&a, 11), (&b, 12)] {
+        until("the gateway is back", || status(gateway)["stopped"].is_boolean());
+        assert_eq!(status(gateway)["stopped"], false);
+        until("it is ready", || readiness(gateway) == 200);
+        enrol(gateway.client(), seed);
+    }
+}
+
 #[test]
 #[ignore = "postgres: needs postgres"]
 fn a_database_that_loses_events_stops_the_bank_until_an_operator_decides() {
     let mut bank = Bank::found();
     let [data, old] = [bank.server.dir().join("data"), bank.dir("old")];
-    let copy_while_down = |server: &mut Server, from: &Path, to: &Path| {
-        server.kill().unwrap();
-        drop(fs::remove_dir_all(to));
-        assert!(
-            std::process::Command::new("cp").arg("-a").args([from, to]).status().unwrap().success()
-        );
-        server.start_again().unwrap();
-    };
-    let status =
-        |gateway: &Process| gateway.client().get::<Value>("/v1/status").unwrap_or_default();
     let [mut a, mut b] = NAMES.map(|name| bank.start(name));
     enrol(a.client(), 11);
     copy_while_down(&mut bank.server, &data, &old);

@@ -7,16 +7,16 @@ use crate::storage::journal::StoreError;
 use crate::storage::journal::format::SUPPORTED;
 use std::collections::BTreeMap;
 use std::error::Error as _;
-use std::future::Future;
+use std::future::{Future, poll_fn};
 use std::io;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 use thiserror::Error;
 use tokio::time::timeout;
 use tokio_postgres::error::SqlState;
 use tokio_postgres::tls::MakeTlsConnect;
-use tokio_postgres::{Client, Config, NoTls, Socket, Statement};
+use tokio_postgres::{AsyncMessage, Client, Config, NoTls, Socket, Statement};
 use tokio_postgres_rustls::MakeRustlsConnect;
 
 /// Transient SQLSTATE classes: connection exception, transaction rollback, insufficient resources,
@@ -42,6 +42,9 @@ pub(super) enum PgError {
     Sql(#[from] tokio_postgres::Error),
     #[error("timed out after {0:?}")]
     Timeout(Duration),
+    /// A transaction is committed on the primary, but a failover may still lose it.
+    #[error("the wait for the synchronous standby was cancelled")]
+    Unreplicated,
     /// A local I/O error, such as an unreadable password or CA file.
     #[error(transparent)]
     File(#[from] io::Error),
@@ -70,7 +73,7 @@ impl PgError {
     /// Whether the error is transient, so that a retry may succeed.
     pub(super) fn is_transient(&self) -> bool {
         match self {
-            PgError::Timeout(_) => true,
+            PgError::Timeout(_) | PgError::Unreplicated => true,
             // An error without a SQLSTATE comes from the connection, not from the server.
             PgError::Sql(error) => error.code().is_none_or(|state| {
                 let class = state.code().get(..2).unwrap_or_default();
@@ -176,9 +179,15 @@ impl Connector {
                 None => open(&config, NoTls).await,
             }
         };
-        let client = within(time_limit, connecting).await?;
-        let (statements, timeout) = (BTreeMap::new(), self.timeout);
-        let mut session = Session { client, statements, timeout, advisory_locks: false };
+        let (client, is_unreplicated) = within(time_limit, connecting).await?;
+        let mut session = Session {
+            client,
+            statements: BTreeMap::new(),
+            timeout: self.timeout,
+            advisory_locks: false,
+            has_standby: false,
+            is_unreplicated,
+        };
         // Make PostgreSQL drop the connection, and so release its locks, if this gateway stops
         // acknowledging data.
         session.try_execute(&format!("SET tcp_user_timeout = '{ms}ms'")).await?;
@@ -186,6 +195,8 @@ impl Connector {
         // cached after the table has grown.
         session.try_execute("SET enable_seqscan = off").await?;
         session.advisory_locks = session.try_execute(ADVISORY_LOCK_PROBE).await?;
+        let standbys = session.within(session.client.query_typed(STANDBY_PROBE, &[])).await?;
+        session.has_standby = !standbys.is_empty();
         Ok(session)
     }
 }
@@ -195,18 +206,39 @@ const ADVISORY_LOCK_PROBE: &str = "SELECT pg_try_advisory_xact_lock(0)";
 /// Queues writers fairly on an advisory lock before they take the row lock that guards appends. Row
 /// locks are not fair, so a gateway could otherwise starve under load.
 const ADVISORY_LOCK: &str = "SELECT pg_advisory_xact_lock(1751477348)";
+/// Returns a row if commits wait for a synchronous standby.
+const STANDBY_PROBE: &str = "SELECT 1 FROM pg_catalog.pg_settings \
+     WHERE name = 'synchronous_standby_names' AND setting <> ''";
+/// Releases the write lock, then commits an empty log message. That commit returns once the
+/// synchronous standby has every earlier one.
+const REPLICATION_BARRIER: &str = "ROLLBACK; SELECT pg_logical_emit_message(true, 'hundi', '')";
 /// Begins a transaction in which each statement sees all earlier commits.
 pub(super) const BEGIN: &str = "BEGIN ISOLATION LEVEL READ COMMITTED";
 
-async fn open<T>(config: &Config, tls: T) -> Result<Client, tokio_postgres::Error>
+/// Connects. The returned flag is set when the server stops waiting for its synchronous standby,
+/// which it reports only as a warning before a successful COMMIT.
+async fn open<T>(
+    config: &Config,
+    tls: T,
+) -> Result<(Client, Arc<AtomicBool>), tokio_postgres::Error>
 where
     T: MakeTlsConnect<Socket>,
     T::Stream: Send + 'static,
 {
-    let (client, connection) = config.connect(tls).await?;
-    // The task's result can be ignored: the client's next query reports a lost connection.
-    tokio::spawn(connection);
-    Ok(client)
+    let (client, mut connection) = config.connect(tls).await?;
+    let is_unreplicated = Arc::new(AtomicBool::new(false));
+    let flag = Arc::clone(&is_unreplicated);
+    tokio::spawn(async move {
+        // An error can be ignored: the client's next query reports a lost connection.
+        while let Some(Ok(message)) = poll_fn(|context| connection.poll_message(context)).await {
+            if let AsyncMessage::Notice(notice) = message
+                && notice.routine() == Some("SyncRepWaitForLSN")
+            {
+                flag.store(true, Ordering::Release);
+            }
+        }
+    });
+    Ok((client, is_unreplicated))
 }
 
 async fn within<T>(
@@ -226,6 +258,10 @@ pub(super) struct Session {
     timeout: Duration,
     /// Whether the database supports advisory locks.
     advisory_locks: bool,
+    /// Whether the database required a synchronous standby when this connection was opened.
+    has_standby: bool,
+    /// Set by [`open`] when a commit was not replicated.
+    is_unreplicated: Arc<AtomicBool>,
 }
 
 impl Session {
@@ -279,7 +315,24 @@ impl Session {
         &self,
         work: impl Future<Output = Result<T, tokio_postgres::Error>>,
     ) -> Result<T, PgError> {
-        within(self.timeout + self.timeout / 2, work).await
+        let done = within(self.timeout + self.timeout / 2, work).await?;
+        if self.is_unreplicated.swap(false, Ordering::Acquire) {
+            return Err(PgError::Unreplicated);
+        }
+        Ok(done)
+    }
+
+    /// Whether commits wait for a synchronous standby.
+    pub(super) fn has_standby(&self) -> bool {
+        self.has_standby
+    }
+
+    /// Rolls back the open transaction, and waits until no failover can lose what it has read. A
+    /// commit becomes visible before the standby has it if its wait is cancelled, its backend is
+    /// terminated or the server restarts.
+    pub(super) async fn confirm_reads(&self) -> Result<(), PgError> {
+        let end = if self.has_standby { REPLICATION_BARRIER } else { "ROLLBACK" };
+        self.within(self.client.batch_execute(end)).await
     }
 
     /// Rolls back the open transaction. Returns `None` if the connection is no longer usable.

@@ -42,6 +42,8 @@ pub(super) struct Writer {
     failed: Option<(Instant, PgError)>,
     /// The number of the last event read or appended, and the random ID of its unit of work.
     seen: (u64, i64),
+    /// The last value of `seen` that the synchronous standby is known to have.
+    replicated: (u64, i64),
     /// A second connection, which reads new events while the first waits for the write lock.
     reader: Option<Session>,
     write_lock: WriteLock,
@@ -69,7 +71,7 @@ enum WriteLock {
     #[default]
     Idle,
     Requested(JoinHandle<Result<Session, PgError>>),
-    Held(Session),
+    Held(Box<Session>),
 }
 
 impl Writer {
@@ -83,6 +85,7 @@ impl Writer {
             begun,
             failed,
             seen: (0, 0),
+            replicated: (0, 0),
             reader,
             write_lock: lock_request,
             alone,
@@ -124,7 +127,7 @@ impl Writer {
                 // Other gateways keep appending until the lock is granted, so poll again.
                 let Ok(lock_result) = timeout(POLL_INTERVAL, lock_request).await else { continue };
                 self.write_lock = WriteLock::Idle;
-                self.write_lock = WriteLock::Held(lock_result.map_err(io::Error::other)??);
+                self.write_lock = WriteLock::Held(lock_result.map_err(io::Error::other)??.into());
             }
             return Ok(None);
         }
@@ -133,7 +136,7 @@ impl Writer {
     /// Begins a unit of work and returns the events that other gateways appended after `known`.
     pub(super) async fn begin(&mut self, known: u64) -> Result<Option<Unit>, PgError> {
         let (mut session, has_lock) = match std::mem::take(&mut self.write_lock) {
-            WriteLock::Held(session) => (session, true),
+            WriteLock::Held(session) => (*session, true),
             WriteLock::Requested(lock_request) => {
                 (lock_request.await.map_err(io::Error::other)??, true)
             }
@@ -170,6 +173,13 @@ impl Writer {
         let begun = self.begun.take();
         if unit.is_empty() {
             if let Some(session) = self.session.take().filter(|_| begun.is_some()) {
+                // Replies, such as to a retried payment, may rest on other gateways' commits.
+                if session.has_standby() && self.replicated != self.seen {
+                    session.confirm_reads().await?;
+                    self.replicated = self.seen;
+                    self.session = Some(session);
+                    return Ok(());
+                }
                 self.session = session.roll_back().await;
             }
             return Ok(());
@@ -214,6 +224,7 @@ impl Writer {
         if let Some(last) = unit.events.last() {
             self.seen = (last.number, mark);
         }
+        self.replicated = self.seen;
         self.alone = self.alone.map(|_| Instant::now());
         Ok(())
     }
@@ -365,7 +376,7 @@ async fn write_again(
     let stored = session.within(session.client.query_opt(&written, &[&first])).await?;
     let stored = stored.is_some_and(|row| row.get::<_, i64>(0) == mark);
     if stored || !follows_head(&unit.events, head) {
-        session.within(session.client.batch_execute("ROLLBACK")).await?;
+        session.confirm_reads().await?;
         return Ok(stored);
     }
     rows.write(session).await.map(|()| true)
