@@ -88,6 +88,19 @@ install_postgres() {
     packages postgresql
 }
 
+install_patroni() {
+    local service new=()
+    if can_apt; then
+        has_package etcd-server || new+=(etcd)
+        has_package patroni || new+=(patroni)
+    fi
+    install_postgres
+    packages etcd-server python3-etcd patroni openssl
+    for service in "${new[@]}"; do
+        systemctl disable "$service" >/dev/null 2>&1 || true
+    done
+}
+
 install_brokers() {
     local service new=()
     if can_apt; then
@@ -111,8 +124,10 @@ for need; do
     xz) packages xz-utils ;;
     dbus) packages dbus-daemon ;;
     netns) packages iproute2 ;;
+    namespaces) packages iproute2 util-linux ;;
     mount) packages e2fsprogs mount python3 ;;
     postgres) install_postgres ;;
+    patroni) install_patroni ;;
     softhsm) packages softhsm2 ;;
     brokers) install_brokers ;;
     dpkg) packages binutils systemd ;;

@@ -37,6 +37,12 @@ pub(crate) static NEEDS: &[Need] = &[
         on_path("python3") && shell(MOUNT_PROBE)
     }),
     need("postgres", "package postgresql, or HUNDI_POSTGRES_BIN", |_| shell(POSTGRES_PROBE)),
+    need("patroni", "packages etcd-server, python3-etcd, patroni, openssl and postgresql", |_| {
+        ["etcd", "patroni", "openssl"].into_iter().all(on_path) && shell(POSTGRES_PROBE)
+    }),
+    need("namespaces", "root or unprivileged user namespaces, and package iproute2", |_| {
+        shell(NAMESPACES_PROBE)
+    }),
     need("softhsm", "package softhsm2", |_| exists("/usr/lib/softhsm/libsofthsm2.so")),
     need(
         "brokers",
@@ -91,6 +97,9 @@ pub(crate) static NEEDS: &[Need] = &[
 
 const MOUNT_PROBE: &str = r#"dir=$(mktemp -d) && trap 'rm -rf "$dir"' EXIT && cd "$dir" && mkdir mounted &&
     truncate -s 4M image && mkfs.ext4 -q -F image && mount -o loop image mounted && umount mounted"#;
+
+const NAMESPACES_PROBE: &str = r#"[ "$(id -u)" = 0 ] || set -- --map-current-user --keep-caps
+    unshare "$@" --net --pid --fork --mount-proc ip link add name probe type veth"#;
 
 /// Looks where testnet/town/src/town/postgres.rs does.
 const POSTGRES_PROBE: &str = r#"[ -n "$HUNDI_POSTGRES_BIN" ] && set -- "$HUNDI_POSTGRES_BIN" ||

@@ -18,6 +18,7 @@ pub(crate) const SUITES: &[(&str, &str)] = &[
     ("browser", "all other browser tests"),
     ("postgres", "the PostgreSQL store, and gateways that share one"),
     (POSTGRES_API, "the gateway's API tests again, on PostgreSQL"),
+    ("failover", "kills and partitions of three gateways on Patroni and etcd"),
     ("power-cuts", "power cuts and full disks"),
     ("hsm", "keys in SoftHSM"),
     ("brokers", "events through RabbitMQ and NATS"),
@@ -62,6 +63,7 @@ pub(crate) static CHECKS: &[Check] = &[
     check("api-fuzzing", "api-fuzzing", &["schemathesis"],
         r#"PYTHONPATH="$TOOLS/schemathesis" bash testnet/api.sh "$PROGRAMS" "$TOOLS/schemathesis/bin/schemathesis""#),
     check("seeds", "seeds", &[], r#""$PROGRAMS/hundi-testnet" sim --seed-of "$COMMIT" --runs 60 --jobs "$(nproc)" --json"#),
+    check("failover", "failover", &["patroni", "namespaces"], r#""$PROGRAMS/hundi-testnet" cluster --drill"#),
     check("bluetooth", "bluetooth", &["guest"], r#"bash testnet/ble/guest.sh foreign-test &&
         "$PROGRAMS/hundi-testnet" ble --json --payments 2 pay-gatt pay-l2cap refusal strangers-sync foreign-gatt bank-settles"#),
     check("android", "android", &["jvm", "chromium", "page"], "cargo build --workspace --lib && python3 -B testnet/android/run.py test"),

@@ -68,7 +68,8 @@ impl Api {
         let Ok(body) = response.body_mut().read_json::<Value>() else { return Ok(None) };
         match response.status().as_u16() {
             200 => Ok(Some(body)),
-            _ if body["retryable"] == true => Ok(None),
+            // A stopped bank has lost events and waits for an operator.
+            _ if body["retryable"] == true && body["code"] != "bank-stopped" => Ok(None),
             status => bail!("{method} {url} was rejected with {status}: {body}"),
         }
     }

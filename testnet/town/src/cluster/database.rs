@@ -118,11 +118,6 @@ impl<'n> Database<'n> {
     /// Sends SIGKILL to Patroni and to every PostgreSQL process on a host.
     pub(super) fn kill(&mut self, at: usize) -> Result<()> {
         self.kill_patroni(at);
-        self.kill_postgres(at)
-    }
-
-    /// Sends SIGKILL to every PostgreSQL process on a host.
-    pub(super) fn kill_postgres(&self, at: usize) -> Result<()> {
         let postmaster = self.postmaster(at).context("PostgreSQL is not running")?;
         // A stopped postmaster starts no process that the list would miss.
         kill_process(postmaster, Signal::STOP)?;
@@ -150,6 +145,18 @@ impl<'n> Database<'n> {
             ensure!(Instant::now() < deadline, "the database did not become healthy: {}", log());
             std::thread::sleep(POLL_INTERVAL);
         }
+    }
+
+    /// Waits until a server other than `former` has become the primary.
+    pub(super) fn wait_for_promotion(&self, former: usize) -> Result<()> {
+        let deadline = Instant::now() + PATIENCE;
+        let is_primary = |at| self.connect(at, "postgres")?.query("SELECT NOT pg_is_in_recovery()");
+        while !(0..3).any(|at| at != former && is_primary(at).is_ok_and(|it| it == ["t"])) {
+            check_interrupted()?;
+            ensure!(Instant::now() < deadline, "no standby was promoted");
+            std::thread::sleep(POLL_INTERVAL);
+        }
+        Ok(())
     }
 
     /// Creates the bank's role and database, and returns the gateways' `store` setting.

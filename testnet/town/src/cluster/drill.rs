@@ -67,7 +67,6 @@ struct Drill<'n> {
     load: Load,
     cluster: Cluster<'n>,
     progress: Progress,
-    expectations: Expectations,
 }
 
 /// Runs the drill with the given faults, or with all if there are none.
@@ -75,10 +74,11 @@ pub(super) fn run(dir: &Path, only: &[Fault]) -> Result<Report> {
     let (progress, network) = (Progress::new(Instant::now()), Network::isolated()?);
     let cluster = Cluster::start(&network, dir, PAYERS, &progress)?;
     let load = Load::start(&cluster.api, &cluster.payers, &cluster.shop);
-    let mut drill = Drill { load, cluster, progress, expectations: Expectations::default() };
+    let mut drill = Drill { load, cluster, progress };
     let faults = if only.is_empty() { Fault::value_variants() } else { only };
     let rounds = drill.rounds(faults);
-    let Drill { load, cluster, progress, mut expectations } = drill;
+    let Drill { load, cluster, progress } = drill;
+    let mut expectations = Expectations::default();
     let mut report = Report { facts: json!({}), ..Report::default() };
     match rounds {
         Ok(rounds) => {
@@ -102,6 +102,10 @@ impl Drill<'_> {
             self.wait_for_service(began + WARM_UP, &ALL_GATEWAYS)?;
             let victim = self.inject(fault, roles)?;
             self.progress.say(&format!("{}: {victim}", fault.name()));
+            // A primary that wrongly keeps acknowledging payments must not end its fault early.
+            if victim == Host::Database(roles.primary) {
+                self.cluster.database.wait_for_promotion(roles.primary)?;
+            }
             let others = ALL_GATEWAYS.into_iter().filter(|at| victim != Host::Gateway(*at));
             self.wait_for_service(Instant::now(), &others.collect::<Vec<_>>())?;
             let recovered = Instant::now();
@@ -110,11 +114,6 @@ impl Drill<'_> {
             roles = self.cluster.database.wait_until_healthy()?;
             self.wait_for_service(Instant::now(), &ALL_GATEWAYS)?;
             self.progress.say(&format!("  {roles}"));
-            // Shows that the fault took effect.
-            if let Host::Database(at) = victim {
-                let name = format!("{}: {victim} is a standby", fault.name());
-                self.expectations.equal(&name, &true, &(roles.primary != at));
-            }
             rounds.push(Round { fault, began, recovered, ended: Instant::now() });
         }
         Ok(rounds)

@@ -4,6 +4,7 @@
 
 use super::customers::{ATTEMPT_TIMEOUT, Api, Customer, RETRY_DELAY, Request, text};
 use anyhow::{Result, anyhow, bail, ensure};
+use hundi_transports::conformance::PATIENCE;
 use serde_json::json;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -114,6 +115,7 @@ fn keep_paying(
         let mut attempts = 0;
         let response = loop {
             ensure!(!shared.is_aborted.load(Ordering::Acquire), "aborted");
+            ensure!(first_sent.elapsed() < PATIENCE, "a payment was never acknowledged");
             // Round robin without health checks, so a failed gateway keeps getting requests.
             (gateway, attempts) = ((gateway + 1) % 3, attempts + 1);
             match api.attempt(gateway, &request, ATTEMPT_TIMEOUT)? {

@@ -1,7 +1,7 @@
 //! The cluster's hosts and their network: loopback addresses, or one network namespace per host on
 //! a private bridge. Only the second can be partitioned.
 
-use crate::town::process::{check_interrupted, pause};
+use crate::town::process::{LOOK_EVERY, check_interrupted, pause};
 use anyhow::{Context, Result, anyhow, ensure};
 use rustix::process::{Pid, Signal, geteuid, kill_process};
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
@@ -192,25 +192,23 @@ pub(super) fn in_namespaces(program: &Path) -> Command {
     }
     command.args(["--net", "--ipc", "--pid", "--mount-proc", "--kill-child"]);
     // As process 1, the shell reaps the orphans of killed servers.
-    command.args(["sh", "-c", r#""$@"; exit $?"#, "sh"]).arg(program);
+    command.args(["sh", "-c", r#"trap 'exit 130' TERM; "$@" & wait $!"#, "sh"]).arg(program);
     command.stdin(Stdio::null()).process_group(0);
     command
 }
 
 /// Waits for a command from [`in_namespaces`]. On interruption, kills everything inside.
 pub(super) fn wait_for_namespaces(mut unshare: Child) -> Result<ExitStatus> {
-    while pause().is_ok() {
+    loop {
         if let Some(status) = unshare.try_wait()? {
-            return Ok(status);
+            return check_interrupted().map(|()| status);
         }
+        // When process 1 exits, all others end before `unshare` does, so none writes a file later.
+        if let (Err(_), Some(init)) = (check_interrupted(), children(unshare.id()).first()) {
+            kill_process(*init, Signal::TERM).ok();
+        }
+        std::thread::sleep(LOOK_EVERY);
     }
-    // Killing process 1 ends all others before `unshare` returns, so none writes a file later.
-    match children(unshare.id()).first() {
-        Some(init) => kill_process(*init, Signal::KILL)?,
-        None => unshare.kill()?,
-    }
-    let status = unshare.wait()?;
-    check_interrupted().map(|()| status)
 }
 
 /// Lists the children of a single-threaded process.
