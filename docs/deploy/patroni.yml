@@ -53,6 +53,10 @@ bootstrap:
     - encoding: UTF8
     - data-checksums
 
+# If Patroni hangs on the primary, the watchdog resets the host. Load `softdog` and let postgres write to /dev/watchdog.
+watchdog:
+  mode: automatic
+
 postgresql:
   listen: 0.0.0.0:5432
   connect_address: THIS_HOST.bank.example:5432
