@@ -32,7 +32,7 @@ use crate::base::bounds::{
 };
 use crate::base::clock::{Clock, JumpDetector};
 use crate::base::recv::{RecvOutcome, receive_within};
-use crate::storage::journal::{JournalStore, StoreError, Unit};
+use crate::storage::journal::{JournalStore, LockPhase, StoreError, Unit};
 use crate::telemetry::health::Monitor;
 use crate::telemetry::traces::Part;
 use data_encoding::HEXLOWER;
@@ -433,6 +433,7 @@ impl BankThread {
             self.monitor.finish_commit(false);
         }
         self.apply_remote(remote_units)?;
+        self.journal.enter(LockPhase::Deciding);
         self.in_transaction = true;
         if let Some(signed) = signed {
             let now = self.read_clock();
@@ -620,6 +621,7 @@ impl BankThread {
             self.begin_signing(signer)?;
         }
         self.monitor.apply_events(&self.batch.unit.events, &self.bank);
+        self.journal.enter(LockPhase::Committing);
         writer.write(mem::take(&mut self.batch))?;
         self.in_transaction = false;
         Ok(())

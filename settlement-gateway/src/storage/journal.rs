@@ -13,10 +13,12 @@
 pub mod embedded;
 pub(crate) mod format;
 mod location;
+mod lock_timer;
 pub mod postgres;
 pub(crate) mod restore_detection;
 
 pub use location::{JournalAndDb, JournalLocation, open, open_with_db};
+pub use lock_timer::{LockPhase, LockTimes};
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_journal::account::CustomerId;
@@ -328,6 +330,11 @@ pub trait JournalStore: Archive + Debug + Send + Sync {
     /// # Errors
     /// See [`StoreError`].
     fn begin(&self, known: u64) -> Result<Vec<Unit>, StoreError>;
+
+    /// Reports the progress of the open unit of work, for an engine that times its write lock.
+    fn enter(&self, phase: LockPhase) {
+        let _ = phase;
+    }
 
     /// Lets the engine start writing the next events of the open unit of work while later ones are
     /// still being computed. They are committed only when [`JournalStore::append`] receives the

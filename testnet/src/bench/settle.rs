@@ -10,12 +10,14 @@ mod facts;
 mod load;
 mod profile;
 mod shared;
+mod split;
 mod world;
 
 pub use ceiling::Ceiling;
 pub use load::{Offered, Row};
 pub use profile::Profile;
-pub use shared::{Shared, Tried};
+pub use shared::{Routing, Shared, Tried};
+pub use split::Split;
 
 use super::OutputArgs;
 use crate::town::postgres::Server;
@@ -86,7 +88,7 @@ pub enum Case {
     Postings,
     /// Throughput as the books grow to ten million payments.
     Growth,
-    /// The engine in PostgreSQL with 1, 2 and 4 gateways.
+    /// The engine in PostgreSQL with 1, 2 and 4 gateways, and their lock and CPU time.
     Postgres,
     /// Breakdown of the time per payment.
     Profile,

@@ -93,6 +93,14 @@ fn the_bench_settles_in_a_database() {
     let by_gateways = postgres["per_s_by_gateways"].as_object().unwrap();
     assert_eq!(by_gateways.keys().collect::<Vec<_>>(), ["1", "2", "4"]);
     assert!(by_gateways.values().all(|per_s| number(per_s) > 0), "{postgres}");
+    let rows = postgres["by_gateways"].as_array().unwrap();
+    assert_eq!((rows.len(), &rows[0]["ratio"]), (5, &1.0.into()));
+    for row in rows {
+        for time in ["catching_up_us", "deciding_us", "committing_us", "gateways_cpu_us"] {
+            assert!(row[time].as_f64().unwrap() > 0.0, "{time} of {row}");
+        }
+        assert!(number(&row["computed"]["own_cores_per_s"]) > 0, "{row}");
+    }
     assert!(number(&postgres["with_signatures_per_s"]) > 0);
     // Nothing of it is left, and nothing else was measured.
     assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0);

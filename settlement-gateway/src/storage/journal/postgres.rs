@@ -26,8 +26,10 @@ mod writer;
 
 pub use address::Address;
 
+use super::lock_timer::LockTimer;
 use super::{
-    AccountRow, JournalStore, Snapshot, StoreError, Unit, Visit, decode_standing_or_skip, format,
+    AccountRow, JournalStore, LockPhase, LockTimes, Snapshot, StoreError, Unit, Visit,
+    decode_standing_or_skip, format,
 };
 use crate::storage::db::rows::{Columns, PAGE_ROWS, Rows};
 use crate::storage::db::sql::{ACCOUNTS, READ_ACCOUNT, ROW_TABLES, TABLES, Table};
@@ -43,7 +45,7 @@ use hundi_ledger::replica::Key;
 use hundi_ledger::replica::key::subject_bytes;
 use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::Semaphore;
@@ -95,6 +97,7 @@ pub struct Postgres {
     runtime: Option<Runtime>,
     handle: Handle,
     writer: Mutex<Writer>,
+    lock_timer: Arc<LockTimer>,
     /// Idle pooled connections. The semaphore below limits how many are in use.
     idle: Mutex<Vec<Session>>,
     permits: Semaphore,
@@ -175,6 +178,11 @@ impl Postgres {
         Self::open(address, options, network).map(|_| done)
     }
 
+    /// Returns how long this gateway has held the journal's write lock since it was opened.
+    pub fn lock_times(&self) -> LockTimes {
+        self.lock_timer.times()
+    }
+
     fn connect(
         address: &Address,
         options: Options,
@@ -188,10 +196,12 @@ impl Postgres {
             .enable_all()
             .build()
             .map_err(|error| refused(error.into()))?;
+        let lock_timer = Arc::default();
         Ok(Self {
             handle: runtime.handle().clone(),
             runtime: Some(runtime),
-            writer: Mutex::new(Writer::new(connector.clone(), network)),
+            writer: Mutex::new(Writer::new(connector.clone(), network, Arc::clone(&lock_timer))),
+            lock_timer,
             connector,
             network,
             idle: Mutex::default(),
@@ -204,6 +214,7 @@ impl Postgres {
     fn finish_unit(&self, unit: &Unit) -> Result<(), StoreError> {
         let mut writer = self.writer.lock().unwrap_or_else(PoisonError::into_inner);
         let ended = self.handle.block_on(writer.append(unit));
+        self.lock_timer.release(Instant::now());
         ended.map_err(|trouble| trouble.into_store_error(&self.connector.address))
     }
 
@@ -362,6 +373,10 @@ impl JournalStore for Postgres {
 
     fn begin(&self, known: u64) -> Result<Vec<Unit>, StoreError> {
         self.begin_with(async |writer| writer.begin(known).await)
+    }
+
+    fn enter(&self, phase: LockPhase) {
+        self.lock_timer.enter(phase, Instant::now());
     }
 
     fn write_ahead(&self, events: &[Event]) {

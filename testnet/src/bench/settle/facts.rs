@@ -13,6 +13,27 @@ use crate::town::expect::Expectations;
 use crate::town::report::{Report, Table};
 use serde_json::{Map, Value, json};
 
+/// Columns of the tables about gateways that share a journal.
+const GATEWAY_RATES: [&str; 6] =
+    ["gateways", "routing", "per_s as payments/s", "ratio", "payments_per_turn", "events"];
+const GATEWAY_TIMES: [&str; 8] = [
+    "gateways",
+    "routing",
+    "catching_up_us as catching up",
+    "deciding_us as deciding",
+    "committing_us as committing",
+    "hand_over_us as hand-over",
+    "gateways_cpu_us as gateways' CPU",
+    "postgres_cpu_us as PostgreSQL's CPU",
+];
+const GATEWAY_BOUNDS: [&str; 6] = [
+    "gateways",
+    "routing",
+    "computed/these_cores_per_s as on these cores",
+    "computed/these_cores_ratio as ratio",
+    "computed/own_cores_per_s as on their own cores",
+    "computed/own_cores_ratio as ratio",
+];
 /// The least part of the batched ceiling that is to be settled, thousandths.
 const RATIO_MIN: u64 = 800;
 /// The most that p99 is to be at half of the most load, microseconds.
@@ -359,6 +380,8 @@ impl Facts {
         let mut found = self.findings.clone();
         found.extend(self.shared.iter().flat_map(|it| it.findings.clone()));
         let of_rows = |title, rows| Table::of_list(title, rows, &COLUMNS[1..]);
+        let by_gateways =
+            |title, columns: &[&str]| Table::of_list(title, &postgres["by_gateways"], columns);
         let tables = vec![
             Table::of_fields("Ceiling", &facts["ceiling"]),
             of_rows("Payments that are durable and answered", &embedded["batches"]),
@@ -369,7 +392,9 @@ impl Facts {
             Table::of_fields("The grown books", &facts["growth"]),
             Table::of_list("Microseconds of a payment on one thread", &facts["profile"], &STAGES),
             Table::of_fields("In PostgreSQL", postgres),
-            Table::of_fields("Payments/s by gateways", &postgres["per_s_by_gateways"]),
+            by_gateways("Payments/s by gateways", &GATEWAY_RATES),
+            by_gateways("Microseconds per payment: write lock, then CPU", &GATEWAY_TIMES),
+            by_gateways("Bounds (computed, not measured)", &GATEWAY_BOUNDS),
             Table::of_lines("Found", &found),
         ];
         let (expectations, plot) = (self.expectations(), self.plot());
@@ -377,7 +402,7 @@ impl Facts {
     }
 }
 
-fn cores() -> usize {
+pub(super) fn cores() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
 }
 

@@ -3,12 +3,15 @@
 //! books in an empty database; afterwards the banks must be at one journal hash, and its audit must
 //! find what was answered.
 
+use super::facts::cores;
 use super::load;
+use super::split::{Split, family_cpu};
 use super::world::{World, secrets};
-use crate::bench::measure::Spread;
+use crate::bench::measure::process_ns;
 use crate::town::postgres::Server;
 use crate::town::process::check_interrupted;
 use anyhow::{Context, Result, ensure};
+use futures::future::try_join_all;
 use hundi_gateway::bank::archiver::load as load_bank;
 use hundi_gateway::bank::task;
 use hundi_gateway::recovery::verify::audit;
@@ -20,13 +23,19 @@ use hundi_people::BANK;
 use serde_json::{Map, Value, json};
 use std::path::Path;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use tokio::runtime::Runtime;
 use tokio::sync::mpsc;
 use tokio_postgres::Client;
 
-/// Gateways that settle at once.
-pub(super) const AT_ONCE: [usize; 3] = [1, 2, 4];
+/// Gateways that settle at once, and how payments reach them. All are compared with the first.
+pub(super) const AT_ONCE: [(usize, Routing); 5] = [
+    (1, Routing::Any),
+    (2, Routing::Any),
+    (4, Routing::Any),
+    (2, Routing::ByPayer),
+    (4, Routing::ByPayer),
+];
 /// Runs with each number of them, of which the middle one counts.
 pub(super) const RUNS: usize = 3;
 /// Events that are put into an empty database at once.
@@ -34,19 +43,41 @@ const FOUNDED_AT_ONCE: usize = 4_096;
 /// Batches of records that wait for whoever publishes them, as in a gateway.
 const PUBLISH_QUEUE: usize = 64;
 
+/// How payments are assigned to gateways.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Routing {
+    /// The next batch goes to any free client, so a payer's payments can overtake each other.
+    Any,
+    /// All payments of a payer go to one gateway, in order.
+    ByPayer,
+}
+
+impl Routing {
+    fn name(self) -> &'static str {
+        match self {
+            Self::Any => "any",
+            Self::ByPayer => "by payer",
+        }
+    }
+}
+
 /// Runs with one number of gateways.
 #[derive(Clone, Debug)]
 pub struct Tried {
     /// So many settled at once.
     pub gateways: usize,
-    /// Payments in a second, by run.
-    pub runs: Vec<u64>,
+    /// How payments reached them.
+    pub routing: Routing,
+    /// The totals of each run.
+    pub runs: Vec<Split>,
 }
 
 impl Tried {
-    /// Payments in a second, of the middle run.
-    fn per_s(&self) -> u64 {
-        Spread::of(self.runs.iter().copied()).p50
+    /// The run with the median rate.
+    fn median(&self) -> Split {
+        let mut runs = self.runs.clone();
+        runs.sort_by_key(Split::per_s);
+        runs.get(runs.len() / 2).cloned().unwrap_or_default()
     }
 }
 
@@ -69,12 +100,21 @@ pub struct Shared {
 
 impl Shared {
     pub(super) fn to_json(&self) -> Value {
-        let by = self.by_gateways.iter().map(|it| (it.gateways.to_string(), json!(it.per_s())));
+        let rate = |it: &Tried| (it.gateways.to_string(), json!(it.median().per_s()));
+        let by = self.by_gateways.iter().filter(|it| it.routing == Routing::Any).map(rate);
+        let one = self.by_gateways.first().map(Tried::median).unwrap_or_default();
+        let row = |tried: &Tried| {
+            let mut row = tried.median().to_json(&one, u32::try_from(cores()).unwrap_or(u32::MAX));
+            row["routing"] = json!(tried.routing.name());
+            row["runs_per_s"] = tried.runs.iter().map(Split::per_s).collect();
+            row
+        };
         json!({
             "server": self.server,
             "batch": self.batch,
             "payments": self.payments,
             "per_s_by_gateways": by.collect::<Map<_, _>>(),
+            "by_gateways": self.by_gateways.iter().map(row).collect::<Value>(),
             "with_signatures_per_s": self.with_signatures,
             "findings": self.findings,
         })
@@ -116,11 +156,12 @@ impl<'a> Gateways<'a> {
             let row = server.connect().await?.query_one("SHOW server_version", &[]).await?;
             anyhow::Ok(row.get(0))
         });
+        let untried = |(gateways, routing)| Tried { gateways, routing, runs: Vec::new() };
         let done = Shared {
             server: version.context("the server's version")?,
             batch,
             payments,
-            by_gateways: AT_ONCE.map(|gateways| Tried { gateways, runs: Vec::new() }).into(),
+            by_gateways: AT_ONCE.map(untried).into(),
             ..Shared::default()
         };
         Ok(Self { server, world, batch, items, founding, runtime, done })
@@ -134,10 +175,18 @@ impl<'a> Gateways<'a> {
     /// finding.
     pub(super) fn run(&mut self, at: usize, say: impl Fn(&str)) -> Result<()> {
         check_interrupted()?;
-        let gateways = AT_ONCE[at];
-        let per_s = self.settle(gateways, self.world.prepare(&self.items, self.batch)?)?;
-        say(&format!("PostgreSQL, gateways: {gateways}, {per_s} payments a second"));
-        self.done.by_gateways[at].runs.push(per_s);
+        let (gateways, routing) = AT_ONCE[at];
+        let queues = if routing == Routing::ByPayer { gateways } else { 1 };
+        let prepare = |queue| {
+            // In `World::habits`, payers take turns.
+            let payers = (0..self.world.authors.len()).cycle();
+            let own = self.items.iter().zip(payers).filter(|(_, payer)| payer % queues == queue);
+            self.world.prepare(&own.map(|(item, _)| item.clone()).collect::<Vec<_>>(), self.batch)
+        };
+        let split = self.settle(gateways, (0..queues).map(prepare).collect::<Result<_>>()?)?;
+        let (routing, per_s) = (routing.name(), split.per_s());
+        say(&format!("PostgreSQL, gateways: {gateways} ({routing}), {per_s} payments a second"));
+        self.done.by_gateways[at].runs.push(split);
         Ok(())
     }
 
@@ -148,20 +197,22 @@ impl<'a> Gateways<'a> {
     pub(super) fn finish(mut self, say: impl Fn(&str)) -> Result<Shared> {
         let decode = |items| Submission::decode(&self.world.network().id(), items);
         let submissions = self.items.chunks(self.batch).map(decode).collect();
-        let per_s = self.settle(1, submissions)?;
+        let per_s = self.settle(1, vec![submissions])?.per_s();
         say(&format!("PostgreSQL, with signatures, {per_s} payments a second"));
         Ok(Shared { with_signatures: per_s, ..self.done })
     }
 
-    /// Returns the payments in a second.
-    fn settle(&mut self, gateways: usize, submissions: Vec<Submission>) -> Result<u64> {
-        let payments = submissions.iter().map(Submission::len).sum::<usize>() as u64;
+    /// Runs the gateways until every submission is answered, then audits the journal. There is one
+    /// queue for all gateways, or one for each.
+    fn settle(&mut self, gateways: usize, queues: Vec<Vec<Submission>>) -> Result<Split> {
+        let payments = queues.iter().flatten().map(Submission::len).sum::<usize>() as u64;
         let (journal, address) = self.found()?;
         let network = self.world.network();
-        let (mut banks, mut tasks) = (Vec::new(), Vec::new());
+        let (mut banks, mut tasks, mut stores) = (Vec::new(), Vec::new(), Vec::new());
         for _ in 0..gateways {
-            let journal: Arc<dyn JournalStore> =
-                Arc::new(Postgres::open(&address, Options::default(), network.id())?);
+            let store = Arc::new(Postgres::open(&address, Options::default(), network.id())?);
+            stores.push(Arc::clone(&store));
+            let journal: Arc<dyn JournalStore> = store;
             let bank = load_bank(&journal, network, BANK)?;
             let (publish, mut published) = mpsc::channel(PUBLISH_QUEUE);
             self.runtime.spawn(async move { while published.recv().await.is_some() {} });
@@ -171,9 +222,19 @@ impl<'a> Gateways<'a> {
             tasks.push(task);
         }
         self.runtime.block_on(async { banks[0].begin_signing().await });
-        let from = Instant::now();
-        let answered = self.runtime.block_on(load::hand_out(&banks, submissions))?;
-        let per_s = u128::from(payments) * 1_000_000_000 / from.elapsed().as_nanos().max(1);
+        let postgres_before = family_cpu(self.server.pid())?;
+        let (cpu_before_ns, from) = (process_ns(), Instant::now());
+        let served = banks.chunks(gateways / queues.len()).zip(queues);
+        let loads = try_join_all(served.map(|(banks, queue)| load::hand_out(banks, queue)));
+        let answered: u64 = self.runtime.block_on(loads)?.into_iter().sum();
+        let split = Split {
+            payments,
+            events: 0,
+            wall: from.elapsed(),
+            locks: stores.into_iter().map(|store| store.lock_times()).collect(),
+            gateways_cpu: Duration::from_nanos(process_ns().saturating_sub(cpu_before_ns)),
+            postgres_cpu: family_cpu(self.server.pid())?.saturating_sub(postgres_before),
+        };
         ensure!(answered == payments, "{payments} payments came, {answered} were settled at once");
         let head = self.runtime.block_on(async {
             for bank in &banks {
@@ -195,7 +256,7 @@ impl<'a> Gateways<'a> {
                 audited.report.settled
             ));
         }
-        Ok(u64::try_from(per_s)?)
+        Ok(Split { events: bank.events() - self.founding.len() as u64, ..split })
     }
 
     /// An empty database in which everybody is enrolled.

@@ -6,10 +6,12 @@ use super::RETRY_DELAY;
 use super::chunks::{count, unpack};
 use super::connection::{Connector, PgError, Session};
 use super::rows::Rows;
+use crate::storage::journal::lock_timer::LockTimer;
 use crate::storage::journal::{StoreError, Unit};
 use hundi_journal::event::Event;
 use hundi_ledger::id::NetworkId;
 use std::io;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
@@ -47,6 +49,7 @@ pub(super) struct Writer {
     /// A second connection, which reads new events while the first waits for the write lock.
     reader: Option<Session>,
     write_lock: WriteLock,
+    timer: Arc<LockTimer>,
     /// The time when the last transaction ended, if it found no events from other gateways. While
     /// this is recent, polling for their events is skipped.
     alone: Option<Instant>,
@@ -75,7 +78,7 @@ enum WriteLock {
 }
 
 impl Writer {
-    pub(super) fn new(connector: Connector, network: NetworkId) -> Self {
+    pub(super) fn new(connector: Connector, network: NetworkId, timer: Arc<LockTimer>) -> Self {
         let (session, begun, failed, reader, alone) = (None, None, None, None, None);
         let lock_request = WriteLock::Idle;
         Self {
@@ -88,6 +91,7 @@ impl Writer {
             replicated: (0, 0),
             reader,
             write_lock: lock_request,
+            timer,
             alone,
         }
     }
@@ -115,8 +119,10 @@ impl Writer {
             let behind = news.chunks.len() >= CATCH_UP_ROWS as usize;
             if !behind && matches!(self.write_lock, WriteLock::Idle) {
                 let session = self.session().await?;
+                let timer = Arc::clone(&self.timer);
                 self.write_lock = WriteLock::Requested(tokio::spawn(async move {
                     session.within(session.begin()).await?;
+                    timer.acquire(Instant::now());
                     Ok(session)
                 }));
             }
@@ -142,7 +148,7 @@ impl Writer {
             }
             WriteLock::Idle => (self.session().await?, false),
         };
-        let done = begin(&mut session, known, has_lock).await;
+        let done = begin(&mut session, known, has_lock, &self.timer).await;
         let (head, news) = self.retain_session(session, done).await?;
         self.alone = news.chunks.is_empty().then(Instant::now);
         self.begun = Some(OpenUnit { head, last: head, mark: random_mark()? });
@@ -338,6 +344,7 @@ async fn begin(
     session: &mut Session,
     known: u64,
     has_lock: bool,
+    timer: &LockTimer,
 ) -> Result<(u64, NewRows), PgError> {
     let [lock, mark, news, records_query] =
         session.prepare([LOCK, MARK, NEW_EVENTS, NEW_RECORDS]).await?;
@@ -345,7 +352,12 @@ async fn begin(
     let queries = async {
         let (begun, head, mark, chunk_rows, records) = tokio::join!(
             biased;
-            async { if has_lock { Ok(()) } else { session.begin().await } },
+            async {
+                if has_lock {
+                    return Ok(());
+                }
+                session.begin().await.map(|()| timer.acquire(Instant::now()))
+            },
             client.query_one(&lock, &[]),
             async { client.query_opt(&mark, &[&known]).await },
             async { client.query(&news, &[&known, &i64::MAX]).await },

@@ -1,0 +1,148 @@
+//! Cost breakdown for gateways that share a journal: time under the write lock, CPU time, and the
+//! throughput bounds computed from them. [`super::shared`] runs the gateways.
+
+use crate::bench::figures::decimal;
+use anyhow::{Context, Result};
+use hundi_gateway::storage::journal::LockTimes;
+use serde_json::{Value, json};
+use std::time::Duration;
+
+/// Length of a clock tick in `/proc/PID/stat` (Linux's `USER_HZ` is 100).
+const TICK: Duration = Duration::from_millis(10);
+
+/// The totals of one run.
+#[derive(Clone, Debug, Default)]
+pub struct Split {
+    /// Payments settled.
+    pub payments: u64,
+    /// Journal events appended.
+    pub events: u64,
+    /// Time from the first submission to the last answer.
+    pub wall: Duration,
+    /// Time under the write lock, by gateway.
+    pub locks: Vec<LockTimes>,
+    /// CPU time of all gateways and their clients.
+    pub gateways_cpu: Duration,
+    /// CPU time of all PostgreSQL processes.
+    pub postgres_cpu: Duration,
+}
+
+impl Split {
+    /// Payments per second.
+    pub(super) fn per_s(&self) -> u64 {
+        self.rate(self.wall)
+    }
+
+    /// The row of the report. `one` is the run of a single gateway that it is compared with.
+    pub(super) fn to_json(&self, one: &Self, cores: u32) -> Value {
+        let each = |time: Duration| decimal(quotient(time.as_nanos(), self.payments.into()));
+        let ratio = |per_s: u64| decimal(quotient(u128::from(per_s) * 1_000, one.per_s().into()));
+        let turns: u64 = self.locks.iter().map(|lock| lock.turns).sum();
+        let (these_cores, own_cores) = (self.cpu_bound(cores), self.lock_bound(one));
+        json!({
+            "gateways": self.locks.len(),
+            "per_s": self.per_s(),
+            "ratio": ratio(self.per_s()),
+            "events": self.events,
+            "payments_per_turn": self.payments / turns.max(1),
+            "catching_up_us": each(self.held(|lock| lock.catching_up)),
+            "deciding_us": each(self.held(|lock| lock.deciding)),
+            "committing_us": each(self.held(|lock| lock.committing)),
+            "hand_over_us": each(self.hand_over()),
+            "gateways_cpu_us": each(self.gateways_cpu),
+            "postgres_cpu_us": each(self.postgres_cpu),
+            "computed": {
+                "these_cores_per_s": these_cores,
+                "these_cores_ratio": ratio(these_cores),
+                "own_cores_per_s": own_cores,
+                "own_cores_ratio": ratio(own_cores),
+            },
+        })
+    }
+
+    fn held(&self, phase: impl Fn(&LockTimes) -> Duration) -> Duration {
+        self.locks.iter().map(phase).sum()
+    }
+
+    /// Time in which no gateway knew that it held the lock.
+    fn hand_over(&self) -> Duration {
+        self.wall.saturating_sub(self.held(|it| it.catching_up + it.deciding + it.committing))
+    }
+
+    /// The rate at which this run's CPU time would keep every core busy.
+    fn cpu_bound(&self, cores: u32) -> u64 {
+        self.rate((self.gateways_cpu + self.postgres_cpu) / cores.max(1))
+    }
+
+    /// The estimated rate if gateways did not compete for cores: each turn decides and commits as
+    /// fast as a single gateway, after replaying the previous turn. One replay costs the gateways'
+    /// CPU time beyond that of `one`, divided by the number of gateways that replay.
+    fn lock_bound(&self, one: &Self) -> u64 {
+        let followers = u32::try_from(self.locks.len().saturating_sub(1)).unwrap_or(u32::MAX);
+        let replay = self.gateways_cpu.saturating_sub(one.gateways_cpu).checked_div(followers);
+        self.rate(one.held(|it| it.deciding + it.committing) + replay.unwrap_or_default())
+    }
+
+    fn rate(&self, time: Duration) -> u64 {
+        quotient(u128::from(self.payments) * 1_000_000_000, time.as_nanos())
+    }
+}
+
+fn quotient(dividend: u128, divisor: u128) -> u64 {
+    u64::try_from(dividend / divisor.max(1)).unwrap_or(u64::MAX)
+}
+
+/// CPU time so far of a process and its children, both running and ended.
+///
+/// # Errors
+/// Fails if `/proc` cannot be listed.
+pub(super) fn family_cpu(pid: u32) -> Result<Duration> {
+    let processes = std::fs::read_dir("/proc").context("cannot list processes")?.flatten();
+    // Entries without a readable `stat` are not processes, or have just ended.
+    let stats = processes.filter_map(|it| std::fs::read_to_string(it.path().join("stat")).ok());
+    Ok(TICK * stats.filter_map(|stat| family_ticks(&stat, pid)).sum::<u32>())
+}
+
+/// The CPU ticks in a line of `/proc/PID/stat`, if it describes process `pid` or a child of it.
+fn family_ticks(stat: &str, pid: u32) -> Option<u32> {
+    let (own, _) = stat.split_once(' ')?;
+    // The command name may contain spaces and parentheses.
+    let fields: Vec<&str> = stat.rsplit_once(") ")?.1.split(' ').collect();
+    let is_family = [own, fields.get(1)?].iter().any(|id| id.parse() == Ok(pid));
+    // utime, stime, cutime and cstime.
+    let ticks = fields.get(11..15).filter(|_| is_family)?;
+    ticks.iter().map(|ticks| ticks.parse::<u32>().ok()).sum()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A run of a million payments, so that a second in total is a microsecond per payment.
+    fn run(gateways: usize, wall: u64, lock: [u64; 3], cpu: [u64; 2]) -> Split {
+        let [catching_up, deciding, committing] = lock.map(Duration::from_secs);
+        let [gateways_cpu, postgres_cpu] = cpu.map(Duration::from_secs);
+        let locks = vec![LockTimes { turns: 100, catching_up, deciding, committing }; gateways];
+        let (payments, wall) = (1_000_000, Duration::from_secs(wall));
+        Split { payments, events: payments, wall, locks, gateways_cpu, postgres_cpu }
+    }
+
+    #[test]
+    fn bounds_follow_from_the_split() {
+        let one = run(1, 25, [0, 8, 12], [15, 20]);
+        let row = run(4, 50, [4, 3, 5], [30, 20]).to_json(&one, 2);
+        assert_eq!((&row["per_s"], &row["ratio"]), (&json!(20_000), &json!(0.5)));
+        assert_eq!((&row["catching_up_us"], &row["hand_over_us"]), (&json!(16.0), &json!(2.0)));
+        assert_eq!(row["payments_per_turn"], 2_500);
+        // 50 us of CPU on two cores; 20 us under the lock and 5 us of replay.
+        assert_eq!(row["computed"]["these_cores_per_s"], 40_000);
+        assert_eq!(row["computed"]["own_cores_per_s"], 40_000);
+        assert_eq!(one.to_json(&one, 2)["computed"]["own_cores_per_s"], 50_000);
+    }
+
+    #[test]
+    fn cpu_time_is_that_of_a_process_and_its_children() {
+        let stat = "12 (a) b) S 7 12 12 0 -1 4194304 90 0 0 0 1 20 300 4000 20 0 1 0";
+        assert_eq!([12, 7, 1].map(|pid| family_ticks(stat, pid)), [Some(4_321), Some(4_321), None]);
+    }
+}
