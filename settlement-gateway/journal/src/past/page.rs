@@ -88,8 +88,13 @@ impl Page {
 
     /// The events, oldest first.
     pub fn events(&self) -> impl Iterator<Item = Event> {
+        self.events_from(self.first)
+    }
+
+    /// The events numbered `from` or higher, oldest first. Earlier events are not decoded.
+    pub fn events_from(&self, from: u64) -> impl Iterator<Item = Event> {
         // Decoding cannot fail: this page encoded the events itself.
-        (self.first..).take(self.len()).filter_map(|number| self.event(number))
+        (from.max(self.first)..=self.last()).filter_map(|number| self.event(number))
     }
 
     /// The index as (topic digest, event number) pairs, ascending.
@@ -163,6 +168,18 @@ mod tests {
             copy.full.iter().zip(&page.full).filter(|(one, other)| Arc::ptr_eq(one, other)).count(),
             7
         );
+    }
+
+    #[test]
+    fn events_can_start_before_within_or_after_a_page() {
+        let mut page = Page::default();
+        assert_eq!(page.events_from(0).count(), 0);
+        for number in 7..300 {
+            page.add(&Event { number, at: 0, change: Change::Operated, transactions: Vec::new() });
+        }
+        for (from, first) in [(0, 7), (7, 7), (135, 135), (299, 299), (300, 300), (u64::MAX, 300)] {
+            assert!(page.events_from(from).map(|event| event.number).eq(first..300), "{from}");
+        }
     }
 
     #[test]

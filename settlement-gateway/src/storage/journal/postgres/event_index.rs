@@ -52,7 +52,7 @@ fn has_entry(event: &Event) -> bool {
 /// Builds the `mention` index rows for the events in `page` numbered `from` or higher.
 fn rows(network: &NetworkId, page: &Page, from: u64) -> Vec<Row> {
     let mut mentions = Vec::new();
-    for event in page.events().filter(|event| event.number >= from) {
+    for event in page.events_from(from) {
         event.topics(network, |topic| match topic {
             Topic::Entry(_) | Topic::Author(_) if has_entry(&event) => {}
             topic => mentions.push((topic.short().cast_signed(), event.number.cast_signed())),
