@@ -115,6 +115,10 @@ pub struct SettleArgs {
     #[arg(long, value_name = "N", value_delimiter = ',',
           value_parser = clap::value_parser!(u32).range(1..=ITEMS_PER_SUBMISSION_MAX as i64))]
     pub batch: Vec<u32>,
+    /// Runs of each row of `postgres`. The run with the median rate is reported.
+    #[arg(long, value_name = "N", default_value_t = RUNS,
+          value_parser = clap::value_parser!(u32).range(1..=99))]
+    pub runs: u32,
     /// Run a small smoke test that takes seconds.
     #[arg(long)]
     pub quick: bool,
@@ -219,7 +223,7 @@ impl Run<'_> {
         let batch = if self.args.quick { quick } else { batch };
         let say = |line: &str| self.progress.say(line);
         let mut gateways = Gateways::new(&server, self.world, self.dir, batch)?;
-        for at in (0..RUNS).flat_map(|_| 0..AT_ONCE.len()) {
+        for at in (0..self.args.runs).flat_map(|_| 0..AT_ONCE.len()) {
             gateways.run(at, say)?;
         }
         self.facts.shared = Some(gateways.finish(say)?);

@@ -29,9 +29,9 @@ const GATEWAY_TIMES: [&str; 8] = [
 const GATEWAY_BOUNDS: [&str; 6] = [
     "gateways",
     "routing",
-    "computed/these_cores_per_s as on these cores",
+    "computed/these_cores_per_s as bound on these cores",
     "computed/these_cores_ratio as ratio",
-    "computed/own_cores_per_s as on their own cores",
+    "computed/own_cores_per_s as estimate on own cores",
     "computed/own_cores_ratio as ratio",
 ];
 /// The least part of the batched ceiling that is to be settled, thousandths.
@@ -394,7 +394,7 @@ impl Facts {
             Table::of_fields("In PostgreSQL", postgres),
             by_gateways("Payments/s by gateways", &GATEWAY_RATES),
             by_gateways("Microseconds per payment: write lock, then CPU", &GATEWAY_TIMES),
-            by_gateways("Bounds (computed, not measured)", &GATEWAY_BOUNDS),
+            by_gateways("Computed payments/s, not measured", &GATEWAY_BOUNDS),
             Table::of_lines("Found", &found),
         ];
         let (expectations, plot) = (self.expectations(), self.plot());

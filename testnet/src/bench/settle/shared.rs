@@ -36,8 +36,8 @@ pub(super) const AT_ONCE: [(usize, Routing); 5] = [
     (2, Routing::ByPayer),
     (4, Routing::ByPayer),
 ];
-/// Runs with each number of them, of which the middle one counts.
-pub(super) const RUNS: usize = 3;
+/// Default number of runs of each, of which the median counts.
+pub(super) const RUNS: u32 = 3;
 /// Events that are put into an empty database at once.
 const FOUNDED_AT_ONCE: usize = 4_096;
 /// Batches of records that wait for whoever publishes them, as in a gateway.
