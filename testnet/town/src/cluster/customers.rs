@@ -66,10 +66,11 @@ impl Api {
         let message = self.agent.configure_request(message).timeout_global(Some(timeout)).build();
         let Ok(mut response) = self.agent.run(message) else { return Ok(None) };
         let Ok(body) = response.body_mut().read_json::<Value>() else { return Ok(None) };
+        // A stopped bank has lost events and waits for an operator.
+        let is_stopped = matches!(body["code"].as_str(), Some("stopped" | "bank-stopped"));
         match response.status().as_u16() {
             200 => Ok(Some(body)),
-            // A stopped bank has lost events and waits for an operator.
-            _ if body["retryable"] == true && body["code"] != "bank-stopped" => Ok(None),
+            _ if body["retryable"] == true && !is_stopped => Ok(None),
             status => bail!("{method} {url} was rejected with {status}: {body}"),
         }
     }
