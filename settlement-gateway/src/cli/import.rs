@@ -76,11 +76,15 @@ pub(super) fn execute(client: &Client, args: &ImportArgs) -> Result<Report, Fail
     send_secret(dry_run)?;
     // Nonces precede logins, so that no phone can make an old payment again meanwhile.
     let nonces = send(client, &source.nonces, |nonces| ImportBatch { nonces, ..base(dry_run) })?;
-    let tokens = send(client, &source.tokens, |tokens| ImportBatch { tokens, ..base(dry_run) })?;
     let mut outcome = checked;
     if !dry_run {
         outcome = send(client, &source.users, |users| ImportBatch { users, ..base(false) })?;
         source.apply(&outcome, false);
+    }
+    let tokens = send(client, &source.tokens, |tokens| ImportBatch { tokens, ..base(dry_run) })?;
+    if source.skipped_users.0 > 0 {
+        let detail = "until they are imported, payments from or to them are rejected for good";
+        source.warnings.push(Note::new("users in bad rows", detail));
     }
     (outcome.nonces, outcome.tokens) = (nonces.nonces, tokens.tokens);
     if secret_key.is_none() {
@@ -129,7 +133,11 @@ fn report(
         text += &format!("{label:<20}{count:>9}{:>24}\n", show(minor, rupees));
     }
     let (nonces, tokens) = (outcome.nonces, outcome.tokens);
-    text += &format!("\nNew used nonces: {nonces}. New unspent tokens: {tokens}.\n");
+    text += &format!("\nNew used nonces: {nonces}. New tokens: {tokens}.\n");
+    let owed = source.tokens.iter().filter_map(|it| it.reported_minor).fold(0, u64::saturating_add);
+    if owed > 0 {
+        text += &format!("On top, owed to shops for spent tokens: {}.\n", show(owed, rupees));
+    }
     text += match (is_reconciled, dry_run, args.dry_run) {
         (false, ..) => "The totals differ: run the command again, and compare the accounts.\n",
         (_, true, true) => "The totals agree. This was a dry run: nothing was changed.\n",
@@ -140,7 +148,7 @@ fn report(
     let json = json!({
         "dry_run": dry_run, "reconciled": is_reconciled, "source": sums(all), "new": sums(new),
         "existing": sums(existing), "skipped": sums(skipped), "nonces": nonces, "tokens": tokens,
-        "bad_rows": source.bad, "warnings": source.warnings,
+        "uncollected_minor": owed, "bad_rows": source.bad, "warnings": source.warnings,
     });
     let is_good = is_reconciled && (source.bad.is_empty() || args.skip_bad_rows);
     let report = Report::new(text, json);

@@ -12,7 +12,7 @@ pub struct ImportBatch {
     pub dry_run: bool,
     /// Users with their balances.
     pub users: Vec<ImportedUser>,
-    /// Unspent offline tokens.
+    /// Offline tokens that no shop has redeemed.
     pub tokens: Vec<ImportedToken>,
     /// Payments that must not be made again.
     pub nonces: Vec<ImportedNonce>,
@@ -56,7 +56,7 @@ pub struct ImportedUser {
     pub created: Option<u64>,
 }
 
-/// An offline token that a phone may still spend.
+/// An offline token that a shop may still redeem.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ImportedToken {
@@ -72,6 +72,9 @@ pub struct ImportedToken {
     pub nonce: String,
     /// The old server's signature. Only its hash is stored.
     pub signature: String,
+    /// What the old server has debited for it, while no shop has collected it. This is deposited
+    /// to its owner, who must have been imported, and owed to the shop.
+    pub reported_minor: Option<u64>,
 }
 
 /// A payment that the old server has debited.

@@ -120,7 +120,7 @@ impl Customer {
     }
 
     /// Returns whether `account` is one of the customer's open accounts.
-    pub(super) fn owns(&self, account: &CustomerId) -> bool {
+    pub(crate) fn owns(&self, account: &CustomerId) -> bool {
         self.accounts.iter().any(|(own, _)| own == account)
     }
 

@@ -104,16 +104,22 @@ fn read_tables(database: &str) -> anyhow::Result<Vec<TextRows>> {
         let casts = Vec::from_iter(columns.iter().map(|it| format!("CAST({it} AS TEXT)")));
         format!("SELECT {} FROM {table} ORDER BY 1", casts.join(", "))
     });
-    if !database.starts_with("postgres") || !database.contains("://") {
-        let path = database.strip_prefix("sqlite:///").unwrap_or(database);
-        return read_sqlite(path, &queries).with_context(|| {
-            format!("cannot read {path} as payapp's SQLite database, usually offline_pay.db")
-        });
+    // Any other URL or connection string may contain a password, so it is not echoed.
+    let path = database.strip_prefix("sqlite:///").unwrap_or(database);
+    if !path.contains("://") && !path.contains("password=") {
+        std::fs::File::open(path).with_context(|| {
+            format!("cannot open {path} as payapp's SQLite database, usually offline_pay.db")
+        })?;
+        return read_sqlite(path, &queries)
+            .map_err(|error| anyhow!("cannot read {path} as payapp's SQLite database: {error}"));
     }
     // SQLAlchemy's URLs may name a driver, as in `postgresql+psycopg2://`.
-    let url = database.split_once("://").map(|(_, rest)| format!("postgres://{rest}"));
+    let url = database.split_once("://").filter(|(scheme, _)| scheme.starts_with("postgres"));
+    let url = url.map(|(_, rest)| format!("postgres://{rest}"));
     let address = url.as_deref().and_then(Address::parse);
-    let address = address.context("the URL must have the form postgres://USER@HOST/DATABASE")?;
+    let address = address.context(
+        "give a SQLite file, or a URL of the form postgres://USER@HOST/DATABASE?sslmode=MODE",
+    )?;
     let runtime = hundi_node::runtime::start()?;
     runtime.block_on(read_snapshot(&address, &queries)).map_err(|error| anyhow!(error))
 }
@@ -199,6 +205,7 @@ fn token(row: &Row) -> Result<ImportedToken, String> {
         issued: row.time("issued_at")?,
         nonce: row.id("nonce")?,
         signature: row.required("signature")?,
+        reported_minor: None,
     })
 }
 
@@ -218,14 +225,14 @@ impl Source {
                 match (emails[&it.email.to_lowercase()], ids[&row.id("id")]) {
                     (1, 1) => Ok(it),
                     (1, _) => Err("another row has this id".to_owned()),
-                    _ => Err("another row has this e-mail address, apart from its case".to_owned()),
+                    _ => Err("another row has this e-mail address, apart from its case: change one, and tell its user".to_owned()),
                 }
             });
             match read {
                 Ok(mut user) => {
                     if to_paise(row.text("balance")).is_some_and(|(_, is_rounded)| is_rounded) {
-                        let detail =
-                            format!("the balance {} is rounded to paise", row.text("balance"));
+                        let exact = row.text("balance").parse::<f64>().unwrap_or_default();
+                        let detail = format!("the balance {exact:.4} is rounded to paise");
                         self.warnings.push(Note::new(&name, detail));
                     }
                     let digits = |it: &String| it.replace(|it: char| !it.is_ascii_digit(), "");
@@ -244,16 +251,30 @@ impl Source {
     }
 
     /// payapp revokes a user's tokens at each start of the app, which goes on spending them. Only
-    /// consumed tokens are therefore left out.
-    fn add_tokens(&mut self, rows: Vec<Row>) {
-        for row in rows.iter().filter(|it| !it.is("status", "consumed")) {
-            match token(row) {
-                Ok(token) => self.tokens.push(token),
+    /// consumed tokens are therefore left out, unless their payer was debited and no shop credited.
+    fn add_tokens(&mut self, rows: Vec<Row>, transactions: &mut Vec<Row>) {
+        let key = |row: &Row, payer| row.id(payer).ok().zip(row.id("nonce").ok());
+        let mut uncollected = BTreeMap::from_iter(
+            transactions
+                .iter()
+                .filter(|it| it.is("status", "settled") && it.text("receiver_id").is_empty())
+                .filter_map(|it| key(it, "sender_id").zip(it.paise("amount").ok())),
+        );
+        let mut reported = BTreeSet::new();
+        for row in rows {
+            let reported_minor = key(&row, "user_id").and_then(|it| uncollected.remove(&it));
+            match token(&row) {
+                _ if row.is("status", "consumed") && reported_minor.is_none() => {}
+                Ok(token) => {
+                    reported.extend(reported_minor.map(|_| key(&row, "user_id")));
+                    self.tokens.push(ImportedToken { reported_minor, ..token });
+                }
                 Err(detail) => {
                     self.bad.push(Note::new(&format!("token {}", row.text("token_id")), detail));
                 }
             }
         }
+        transactions.retain(|it| !reported.contains(&key(it, "sender_id")));
     }
 
     fn add_transactions(&mut self, rows: Vec<Row>) {
@@ -300,9 +321,10 @@ pub(super) fn read(database: &str) -> Result<Source, Failure> {
         rows.into_iter().map(row).collect()
     });
     let mut source = Source::default();
-    source.add_users(tables.next().unwrap_or_default());
-    source.add_tokens(tables.next().unwrap_or_default());
-    source.add_transactions(tables.next().unwrap_or_default());
+    let [users, tokens, mut transactions] = [0; 3].map(|_| tables.next().unwrap_or_default());
+    source.add_users(users);
+    source.add_tokens(tokens, &mut transactions);
+    source.add_transactions(transactions);
     Ok(source)
 }
 

@@ -42,6 +42,7 @@ use hundi_risk::card::Score;
 use risk_report::{Feature, contribution, explanation, features, level, trust};
 use serde::Deserialize;
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
 
 pub(super) fn routes() -> Router<Arc<Service>> {
@@ -343,8 +344,12 @@ async fn redeem(
 
 async fn sync_blobs(State(app): App, User(me): User, body: Fields) -> Reply {
     body.check(&[("blobs", Type::Null(&Type::List))])?;
-    let (mut results, mut batch) = (Vec::new(), Batch::new());
-    for blob in body.list("blobs").iter().take(ITEMS_MAX) {
+    let (mut results, mut batch) = (BTreeMap::new(), Batch::new());
+    let blobs = body.list("blobs");
+    let mut blobs = Vec::from_iter(blobs.iter().take(ITEMS_MAX).enumerate());
+    // Incoming payments come first, because the outgoing ones may have spent their money.
+    blobs.sort_by_key(|(_, it)| account(it.text("sender_id"), "").is_ok_and(|it| me.owns(&it)));
+    for (place, blob) in blobs {
         let (status, message) = match settle(&app, &me, blob, &mut batch).await {
             Ok(true) => ("accepted", "Settled".to_owned()),
             Ok(false) => ("duplicate", "Already processed".to_owned()),
@@ -356,8 +361,10 @@ async fn sync_blobs(State(app): App, User(me): User, body: Fields) -> Reply {
             Err(problem) => ("rejected", map_error(&problem).1),
         };
         let id = blob.text("id");
-        results.push(json!({ "id": id, "status": status, "message": message, "reason": message }));
+        let result = json!({ "id": id, "status": status, "message": message, "reason": message });
+        results.insert(place, result);
     }
+    let results = Vec::from_iter(results.into_values());
     let (purse, risk) = service::compat::advertise(&app, &me).await?;
     let limit = major(purse.limit(&risk), purse.currency);
     Ok(Json(
@@ -582,9 +589,15 @@ fn bad_amount() -> Problem {
     Problem::input("this is no amount").with_code("amount")
 }
 
+/// Reads an offline payment's amount. The app allows any decimals, and the goods have changed
+/// hands, so it is rounded.
 fn amount_of(item: &Fields, currency: Currency) -> Result<u64, Problem> {
+    let rounded = |written: &str| {
+        let exact = written.parse::<f64>().ok().filter(|it| *it >= 0.01)?;
+        compat::json::minor(&format!("{exact:.2}"), currency)
+    };
     compat::json::number(&item.0["amount"])
-        .and_then(|it| compat::json::minor(it, currency))
+        .and_then(|it| compat::json::minor(it, currency).or_else(|| rounded(it)))
         .filter(|it| *it > 0)
         .ok_or_else(bad_amount)
 }

@@ -16,7 +16,7 @@ use crate::service::Service;
 use crate::service::compat::client::Client;
 use crate::service::compat::switch::tokens::{self, Token};
 use crate::service::compat::switch::transactions::{
-    self, Kind, Labels, NewPayment, Status, Transaction,
+    self, Kind, Labels, Merchant, NewPayment, Status, Transaction,
 };
 use crate::service::compat::switch::{self, CURRENCY};
 use crate::service::error::Problem;
@@ -39,7 +39,7 @@ const PAYMENT: Spec = &[
 ];
 #[rustfmt::skip]
 const TOKEN: Spec = &[
-    ("token_operation", Null(&Choice(&["create", "redeem"]))), ("user_id", OPTIONAL),
+    ("token_operation", Null(&Choice(&["create", "redeem", "cancel"]))), ("user_id", OPTIONAL),
     ("amount", Null(&Decimal)), ("currency", Null(&MONEY)), ("expiry_hours", Null(&Integer)),
     ("token_id", OPTIONAL), ("merchant_id", OPTIONAL),
 ];
@@ -56,7 +56,7 @@ pub(super) fn routes() -> Router<Arc<Service>> {
         .add((Get, &["/health/detailed", "/detailed"]), "Get a health report", &[], detailed_health)
         .add((Post, &["/api/accounts"]), "Open the account for a user or merchant ID", ACCOUNT, open_account)
         .add((Post, &["/api/pay"]), "Pay a merchant", PAYMENT, pay)
-        .add((Post, &["/api/payoffline"]), "Create or redeem an offline token", TOKEN, pay_offline)
+        .add((Post, &["/api/payoffline"]), "Create, redeem or cancel an offline token", TOKEN, pay_offline)
         .add((Get, &["/api/status/{txn_id}"]), "Get a transaction", &[], status)
         .add((Post, &["/api/refund"]), "Refund a payment", REFUND, refund)
         .add((Post, &["/api/qr/generate", "/api/qr/generate-simple"]), "Create a QR code", codes::NEW, codes::generate)
@@ -158,7 +158,7 @@ fn party<'a>(
 }
 
 fn render_transaction(it: &Transaction) -> Value {
-    let (Labels { user_id, merchant_id, merchant_name, method, rail, code, metadata, .. }, at) =
+    let (Labels { user_id, merchant, method, rail, code, metadata, .. }, at) =
         (&it.labels, time(it.updated));
     let (payer_currency, _) = it.converted_from.as_ref().unwrap_or(&it.amount);
     json!({
@@ -167,7 +167,7 @@ fn render_transaction(it: &Transaction) -> Value {
         "original_amount": it.converted_from.as_ref().map(|(code, minor)| amount(code, *minor)),
         "original_currency": it.converted_from.as_ref().map(|(code, _)| code),
         "fee": amount(payer_currency, it.fee_minor),
-        "merchant_id": merchant_id, "merchant_name": merchant_name,
+        "merchant_id": merchant.id, "merchant_name": merchant.name,
         "payment_method": method, "payment_rail": rail,
         "qr_code_id": code.as_deref().and_then(id).map(|it| uuid(&it)),
         "transaction_metadata": if metadata.is_null() { json!({}) } else { metadata.clone() },
@@ -176,7 +176,7 @@ fn render_transaction(it: &Transaction) -> Value {
     })
 }
 
-/// Clients show any 2xx as paid, so a payment that has failed is an error.
+/// Clients do not read the status of a 2xx response, so a payment that has failed is an error.
 fn check_not_failed(it: &Transaction) -> Result<(), Problem> {
     if it.status != Status::Failed {
         return Ok(());
@@ -193,21 +193,29 @@ async fn pay(client: Client, Input(body): Input) -> Reply {
         user: party(&client, &body, "user_id", DEMO_USER)?.to_owned(),
         merchant: required(&body, "merchant_id")?.to_owned(),
         scheme: Scheme::from_id(&rail).filter(|it| *it != Scheme::DuitNow),
-        wallet: None,
+        wallet: body.0["metadata"]["scanner_wallet"].as_str().map(str::to_lowercase),
         currency,
         minor,
         labels: Labels {
-            merchant_name: text("merchant_name"),
+            merchant: Merchant { id: None, name: text("merchant_name") },
             method: text("payment_method"),
             rail: Some(rail),
             metadata: plain(body.0["metadata"].clone()),
             ..Labels::default()
         },
     };
-    let paid = transactions::pay(&client, client.reference(&body.0)?, new).await?;
+    // The original's scanners pay a code through this route. They invent IDs for other codes.
+    let code = match body.0["metadata"]["qr_code_id"].as_str().and_then(parse_public_id) {
+        Some(id) => switch::codes::find(&client.app, id).await?,
+        None => None,
+    };
+    let paid = match code {
+        Some(code) => switch::codes::pay(&client, code, new).await?.1,
+        None => transactions::pay(&client, client.reference(&body.0)?, new).await?,
+    };
     check_not_failed(&paid)?;
     let response = json!({
-        "txn_id": txn_id(&paid), "status": paid.status,
+        "txn_id": txn_id(&paid), "status": paid.status, "transaction": render_transaction(&paid),
         "message": if paid.is_open() { "Payment initiated successfully" } else { "Payment completed" },
         "estimated_completion": if paid.is_open() { "30-60 seconds" } else { "0 seconds" },
     });
@@ -268,7 +276,7 @@ fn render_token(it: &Token, secret: &str, status: &str, now: u64) -> Value {
 
 async fn pay_offline(client: Client, Input(body): Input) -> Reply {
     if !body.text("token_operation").eq_ignore_ascii_case("create") {
-        return redeem_token(&client, &body).await;
+        return use_token(&client, &body).await;
     }
     let (user, _) = (required(&body, "user_id")?, required(&body, "amount")?);
     let lifetime = body.parse("expiry_hours").map(|hours: u64| hours * 3_600);
@@ -279,12 +287,17 @@ async fn pay_offline(client: Client, Input(body): Input) -> Reply {
     respond(app, StatusCode::CREATED, response)
 }
 
-async fn redeem_token(client: &Client, body: &Fields) -> Reply {
+async fn use_token(client: &Client, body: &Fields) -> Reply {
     let text = body.optional("token_id");
     let text = text.ok_or_else(|| Problem::input("Token ID required for redemption"))?;
     let parts = text.split_once("TOKEN_").and_then(|(_, rest)| rest.split_once('_'));
     let token = parts.and_then(|(sheet, secret)| Some((sheet.parse().ok()?, secret)));
     let token = token.ok_or_else(|| Problem::not_found("Token not found"))?;
+    if body.text("token_operation").eq_ignore_ascii_case("cancel") {
+        tokens::cancel(client, token.0, required(body, "user_id")?).await?;
+        let response = json!({ "token_cancelled": true, "message": "Offline token cancelled" });
+        return respond(&client.app, StatusCode::OK, response);
+    }
     let paid = tokens::redeem(client, token, party(client, body, "merchant_id", DEMO_MERCHANT)?);
     let paid = paid.await?;
     let response = json!({

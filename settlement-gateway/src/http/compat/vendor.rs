@@ -210,7 +210,8 @@ async fn pay_online(client: Client, Input(body): Input) -> Reply {
 }
 
 async fn pay_offline(client: Client, Input(body): Input) -> Reply {
-    let paid = vendor::pay_offline(&client, body.text("code"), purchase(&body)?).await?;
+    let request = client.reference(&body.0)?;
+    let paid = vendor::pay_offline(&client, request, body.text("code"), purchase(&body)?).await?;
     outcome(&paid, ["Offline payment successful.", "payment flagged. distance > 20km"])
 }
 

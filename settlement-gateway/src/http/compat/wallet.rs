@@ -194,7 +194,7 @@ async fn pay(client: &Client, body: &Fields, mut quote: Value) -> Result<Externa
 }
 
 /// Returns the reference by which the provider knows a payment.
-fn tx_ref(payment: &ExternalPayment) -> &str {
+fn provider_reference(payment: &ExternalPayment) -> &str {
     payment.attempts.first().map_or(&payment.id, |it| &it.reference)
 }
 
@@ -227,7 +227,7 @@ async fn fund(client: Client, headers: HeaderMap, Input(body): Input) -> Reply {
         Problem::conflict(detail).with_code("payment-failed")
     })?;
     let message = "Pay at the link to fund the wallet.";
-    Ok(Json(json!({ "message": message, "link": link, "tx_ref": tx_ref(&deposit) })))
+    Ok(Json(json!({ "message": message, "link": link, "tx_ref": provider_reference(&deposit) })))
 }
 
 async fn withdraw(client: Client, Input(body): Input) -> Result<Redirect, Problem> {
@@ -237,7 +237,7 @@ async fn withdraw(client: Client, Input(body): Input) -> Result<Redirect, Proble
     });
     let payout = pay(&client, &body, quote).await?;
     check_not_failed(&payout, "transfer-failed")?;
-    Ok(Redirect::to(&format!("{PREFIX}/wallet/withdraw/success/{}", tx_ref(&payout))))
+    Ok(Redirect::to(&format!("{PREFIX}/wallet/withdraw/success/{}", provider_reference(&payout))))
 }
 
 async fn buy_airtime(client: Client, Input(body): Input) -> Reply {
@@ -251,7 +251,7 @@ async fn buy_airtime(client: Client, Input(body): Input) -> Reply {
         "_id": paid.id, "user_id": terms.account, "wallet_id": terms.account,
         "amount": major(terms.amount_minor, compat::currency(client.customer()?)?),
         "currency": terms.currency, "type": "airtime_purchase", "status": status::word(&paid),
-        "reference": tx_ref(&paid), "timestamp": time(paid.created),
+        "reference": provider_reference(&paid), "timestamp": time(paid.created),
     })))
 }
 

@@ -4,6 +4,7 @@
 //! API key can name anybody within its scopes, which the audit log records.
 
 use super::{load_owner, native};
+use crate::base::house::is_house;
 use crate::dto::integrations::{ApiScope, Key};
 use crate::service::auth::api_keys;
 use crate::service::command::{Call, InputKind};
@@ -135,12 +136,12 @@ impl Client {
         self.run_admin((true, path, at), body.to_string()).await
     }
 
-    /// Loads the owner of an open account, with the scopes of this client's key.
+    /// Loads the owner of a customer's open account, with the scopes of this client's key.
     pub(crate) async fn act_for(
         &self,
         account: CustomerId,
     ) -> Result<Option<CurrentCustomer>, Problem> {
-        let owner = load_owner(&self.app, account).await?;
+        let owner = load_owner(&self.app, account).await?.filter(|_| !is_house(&account));
         match (&self.identity, owner) {
             (Identity::Bank(key), owner) => {
                 let api_key = key.clone().map(|key| (key, u64::MAX));

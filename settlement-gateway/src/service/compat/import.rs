@@ -3,7 +3,7 @@
 //! Every step is idempotent, and each opening balance has a reference that is derived from its
 //! account, so the journal books it once however often an import runs.
 
-use super::{GRACE, OFFLINE_LIFETIME, derive_id, legacy_sessions, profile};
+use super::{CONFIRMATION_TIMEOUT, GRACE, OFFLINE_LIFETIME, derive_id, legacy_sessions, profile};
 use crate::dto::customer_details::{Details, Pause, PausedBy};
 use crate::dto::imports::{
     ImportBatch, ImportOutcome, ImportStatus, ImportedNonce, ImportedToken, ImportedUser,
@@ -129,13 +129,21 @@ async fn import_tokens(
     tokens: Vec<ImportedToken>,
     dry_run: bool,
 ) -> Result<usize, Problem> {
-    let (mut new, now) = (Vec::new(), app.clock.now());
+    let (mut new, mut reports, now) = (Vec::new(), Vec::new(), app.clock.now());
     for it in tokens {
         let [id, account, nonce] =
             [&it.token, &it.user, &it.nonce].map(|it| parse::<CustomerId>(it, "ID"));
         let (id, account) = (id?.0, account?);
         let is_known = app.with_db(move |db| TOKENS.get(db, &id)).await?.is_some();
-        if !is_known && now < it.issued.saturating_add(OFFLINE_LIFETIME + GRACE) {
+        if let Some(minor) = it.reported_minor.filter(|_| !dry_run) {
+            let reference = derive_id("hundi 2026 imported token payment", &id);
+            deposit(app, account, minor, reference, "Uncollected token from payapp").await?;
+        }
+        let lifetime = it.reported_minor.map_or(OFFLINE_LIFETIME + GRACE, |_| CONFIRMATION_TIMEOUT);
+        if !is_known && now < it.issued.saturating_add(lifetime) {
+            if let reported @ Some(_) = it.reported_minor {
+                reports.push(Fact::TokenSpent { id, reported, is_taken: false });
+            }
             new.push(Token {
                 id,
                 account: account.0,
@@ -149,9 +157,26 @@ async fn import_tokens(
         }
     }
     if !dry_run && !new.is_empty() {
-        recovery_records::record_all(app, Fact::for_issued_tokens(&new)).await?;
+        let facts = Fact::for_issued_tokens(&new).into_iter().chain(reports).collect();
+        recovery_records::record_all(app, facts).await?;
     }
     Ok(new.len())
+}
+
+async fn deposit(
+    app: &Service,
+    account: CustomerId,
+    minor: u64,
+    reference: [u8; 16],
+    memo: &str,
+) -> Result<(), Problem> {
+    if minor > 0 && lookup::find_posted(app, reference).await?.is_none() {
+        let kind = OperationKind::Fund(account);
+        let operation =
+            Operation { kind, currency: currency()?, amount: amount(minor)?, reference };
+        Instruction::operation(operation, Some(memo.to_owned()), None).post(app).await??;
+    }
+    Ok(())
 }
 
 fn opening_reference(account: CustomerId) -> [u8; 16] {
@@ -226,7 +251,8 @@ async fn import_user(
         Some(minor) if minor != user.balance_minor => {
             let [was, is] = [minor, user.balance_minor].map(|it| show(it, currency));
             return Err(Problem::conflict(format!(
-                "{was} was imported before, but the balance is now {is}: book the difference by hand"
+                "{was} was imported before, but the balance is now {is}: import with \
+                 --skip-bad-rows, which records the new nonces, then book the difference by hand"
             )));
         }
         Some(minor) if found.is_complete => return Ok((ImportStatus::Existing, minor, None)),
@@ -258,12 +284,12 @@ async fn create(
     (account, row): (CustomerId, AccountRow),
     details: Details,
 ) -> Result<(), Problem> {
-    let (now, currency, is_shop) = (app.clock.now(), row.currency, user.is_merchant);
+    let (now, is_shop) = (app.clock.now(), user.is_merchant);
     let holder = Holder {
         id: account.0,
         phone: Phone::placeholder(&account.0),
         name: row.name.clone(),
-        currency: currency.code(),
+        currency: row.currency.code(),
         tier: user.tier,
         since: user.created.unwrap_or(now).min(now),
         state: State::Active,
@@ -281,12 +307,8 @@ async fn create(
     });
     named.await?;
     app.bank.handle(vec![Input::OpenCustomer { customer: account }]).await?;
-    if user.balance_minor > 0 {
-        let (kind, reference) = (OperationKind::Fund(account), opening_reference(account));
-        let opening = Operation { kind, currency, amount: amount(user.balance_minor)?, reference };
-        let memo = Some("Opening balance from payapp".to_owned());
-        Instruction::operation(opening, memo, None).post(app).await??;
-    }
+    let (minor, reference) = (user.balance_minor, opening_reference(account));
+    deposit(app, account, minor, reference, "Opening balance from payapp").await?;
     if !user.is_active {
         let pause = Some(Pause { since: now, by: PausedBy::Bank });
         recovery_records::record(app, Fact::Pause { account, pause }).await?;

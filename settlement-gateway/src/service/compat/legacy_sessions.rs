@@ -35,12 +35,12 @@ struct SealedSecret {
     ciphertext: Vec<u8>,
 }
 
-/// Extends a session, at most once a day.
+/// Extends a payapp session, at most once a day.
 pub(crate) async fn extend(app: &Service, token: &str) -> Result<(), Problem> {
     let hash = blake3::hash(token.as_bytes());
     app.with_db_at(move |db, now| match logins::find_session(db, hash, now)? {
         Some((_, ends)) if ends + DAY < now + IDLE_LIFETIME => {
-            logins::extend(db, hash, now + IDLE_LIFETIME)
+            logins::extend(db, hash, now, IDLE_LIFETIME)
         }
         _ => Ok(()),
     })

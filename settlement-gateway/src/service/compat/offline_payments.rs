@@ -127,7 +127,7 @@ pub(crate) async fn settle(
         return Err(if is_own { unsigned } else { not_yours() });
     }
     if let Some(used) = import::used_nonce(app, from, &payment.key).await? {
-        let is_same = used.minor == minor && used.payee == Some(payee.0);
+        let is_same = used.minor == minor && used.payee.map_or(is_own, |it| it == payee.0);
         return is_same.then_some(false).ok_or_else(nonce_used);
     }
     let mut hasher = blake3::Hasher::new_derive_key("hundi 2026 promise of an app");
@@ -177,10 +177,17 @@ pub(crate) async fn settle(
         (None, Some(stored)) if is_authorised => {
             let total = batch.entry(from).or_default();
             let deadline = stored.submitted.map_or(u64::MAX, |at| at + CONFIRMATION_TIMEOUT);
-            match pay_within_limit(app, &payer, payment, reference, total).await {
+            let is_repeat = reference != stored.reference;
+            let paid = if is_repeat && app.clock.now() >= deadline {
+                Err(Problem::conflict("the bank did not review this payment within 30 days")
+                    .with_code("overdue"))
+            } else {
+                pay_within_limit(app, &payer, payment, reference, total).await
+            };
+            match paid {
                 Ok(paid) => {
                     let is_first = record_outcome(app, id, stored, None).await?;
-                    if is_first {
+                    if is_first && !is_repeat {
                         add_offline_spending(app, from, minor).await?;
                     }
                     check_credited(&paid).map(|()| is_first)
@@ -227,16 +234,20 @@ async fn find_attempt(
     Ok((reference, None))
 }
 
-/// Returns the account's money that is under review, or on a phone with the native wallet, and so
-/// may return to it.
-async fn funds_away(app: &Service, account: CustomerId) -> Result<u64, Problem> {
+/// Returns the money that may yet reach the account: under review, on a phone with the native
+/// wallet, or claimed from payers who have not synced.
+async fn funds_expected(app: &Service, account: CustomerId) -> Result<u64, Problem> {
     let Some(row) = find_open_account(app, account).await? else { return Ok(0) };
     let read = app.bank.ask(move |bank| {
         let held = bank.holds_of(account).filter(|it| is_review(it) && it.terms.owner == account);
         let held = held.filter_map(|it| it.terms.total()).map(|it| it.minor());
         held.sum::<u64>() + manage::render(bank, &account, &row).reserved_minor
     });
-    Ok(read.await?)
+    let claimed = app.with_db_at(move |db, now| {
+        let open = CLAIMS.about(db, &account.0)?.into_iter().filter(|it| now < it.sum.until);
+        Ok(open.fold(0_u64, |sum, it| sum.saturating_add(it.sum.minor)))
+    });
+    Ok(read.await?.saturating_add(claimed.await?))
 }
 
 /// Records that an offline payment was settled or rejected. Returns whether this call was the first
@@ -266,8 +277,8 @@ async fn pay_within_limit(
     kyc_limits::check_can_pay(app, payer, from).await?;
     let app_account = AppAccount::load_account(app, payer, from).await?;
     if minor > app_account.balance() {
-        let may_return = minor <= app_account.balance() + funds_away(app, from).await?;
-        return Err(insufficient_funds().with_code(if may_return { "not-yet" } else { "funds" }));
+        let may_arrive = minor - app_account.balance() <= funds_expected(app, from).await?;
+        return Err(insufficient_funds().with_code(if may_arrive { "not-yet" } else { "funds" }));
     }
     let advertised_limit = app_account.profile.advertised_limit(app.clock.now());
     if *batch_total + minor > advertised_limit {

@@ -62,7 +62,7 @@ pub(crate) async fn open(
 }
 
 /// Finds an ID's account in `currency`, or else its default account. Account numbers work too.
-async fn find(
+async fn find_account(
     client: &Client,
     id: &str,
     currency: Currency,
@@ -104,7 +104,7 @@ impl Party {
 
     /// Finds a payer. The sandbox opens an unknown one with demo money.
     pub(super) async fn user(client: &Client, id: &str, wanted: Currency) -> Result<Self, Problem> {
-        let mut found = find(client, id, wanted).await?;
+        let mut found = find_account(client, id, wanted).await?;
         if client.is_sandbox() && found.is_none_or(|(_, currency)| currency != wanted) {
             let account = open(client, id, id, wanted).await?;
             let reference = CustomerId(derive_id("hundi 2026 demo balance", &account.0));
@@ -123,7 +123,7 @@ impl Party {
         wanted: Currency,
         opening: Currency,
     ) -> Result<Self, Problem> {
-        let mut found = find(client, id, wanted).await?;
+        let mut found = find_account(client, id, wanted).await?;
         if client.is_sandbox() && found.is_none_or(|(_, it)| it != wanted && it != opening) {
             found = Some((open(client, id, id, opening).await?, opening));
         }

@@ -287,9 +287,11 @@ pub(crate) async fn redeem(
     check_not_halted(app).await?;
     let unknown = || refused("no-token", "this token is unknown or no longer on record");
     let id = spent.token.ok_or_else(unknown)?;
-    let Some(stored) = app.with_db(move |db| TOKENS.get(db, &id)).await? else {
-        return check_imported(app, me, spent).await?.ok_or_else(unknown);
-    };
+    // This comes first: the old server may have paid a token after an earlier import.
+    if let Some(outcome) = check_imported(app, me, spent).await? {
+        return Ok(outcome);
+    }
+    let stored = app.with_db(move |db| TOKENS.get(db, &id)).await?.ok_or_else(unknown)?;
     let account = CustomerId(stored.account);
     let _guard = lock_account(app, account).await;
     let payer = load_owner(app, account).await?.ok_or_else(unknown)?;

@@ -44,8 +44,8 @@ const APPROVED_TIER: u8 = 1;
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
 struct Code {
     text: String,
-    /// Set by the one request that may pay with it.
-    is_claimed: bool,
+    /// The one request that may pay with it.
+    claimed_by: Option<[u8; 16]>,
 }
 
 pub(crate) fn currency() -> Result<Currency, Problem> {
@@ -284,25 +284,26 @@ pub(crate) async fn codes(client: &Client, id: CustomerId) -> Result<Vec<String>
         return Ok(Vec::new());
     }
     let _guard = super::lock_account(app, id).await;
-    let mut unused = Vec::new();
-    for Code { text, is_claimed } in app.with_db(move |db| CODES.about(db, &id.0)).await? {
+    let (mut unused, mut paid) = (Vec::new(), Vec::new());
+    for Code { text, claimed_by } in app.with_db(move |db| CODES.about(db, &id.0)).await? {
         let reference = code_reference(id, &text);
         if lookup::find_posted(app, reference).await?.is_some() {
-            app.with_db(move |db| CODES.forget(db, &reference)).await?;
-        } else if !is_claimed {
+            paid.push(CODES.forgetting(&reference));
+        } else if claimed_by.is_none() {
             unused.push(text);
         }
     }
-    let mut inserts = Vec::new();
+    // Used codes are kept until the next batch, to recognise retries.
+    let mut changes = if unused.is_empty() { paid } else { Vec::new() };
     for _ in 0..if unused.is_empty() { CODES_PER_BATCH } else { 0 } {
         let letter = |byte: &u8| char::from(ALPHABET[usize::from(byte % 32)]);
         let text: String = random()?[..CODE_CHARS].iter().map(letter).collect();
-        let code = Code { text: text.clone(), is_claimed: false };
-        inserts.push(CODES.adding(&code_reference(id, &text), Some(id.0), &code)?);
+        let code = Code { text: text.clone(), claimed_by: None };
+        changes.push(CODES.adding(&code_reference(id, &text), Some(id.0), &code)?);
         unused.push(text);
     }
-    if !inserts.is_empty() {
-        app.with_db(move |db| db.change(&inserts)).await?;
+    if !changes.is_empty() {
+        app.with_db(move |db| db.change(&changes)).await?;
     }
     unused.sort();
     Ok(unused)
@@ -348,9 +349,10 @@ pub(crate) async fn pay_online(
     pay_from(client, &me, reference, [user, store], (minor, Some(place))).await
 }
 
-/// Pays from the offline balance, and uses up the code.
+/// Pays from the offline balance, and uses up the code. `request` is the same only for a retry.
 pub(crate) async fn pay_offline(
     client: &Client,
+    request: [u8; 16],
     code: &str,
     Purchase { user, vendor, minor, place }: Purchase,
 ) -> Result<Payment, Problem> {
@@ -358,23 +360,26 @@ pub(crate) async fn pay_offline(
     let me = act_for(client, user, &[ApiScope::PayOut]).await?;
     let (store, reference) = (approved_store(app, vendor).await?, code_reference(user, &text));
     if lookup::find_posted(app, reference).await?.is_some() {
-        // Success would let a second sale of the same price go unpaid.
         let paid = lookup::read(app, PaymentId(reference)).await?;
+        let code = app.with_db(move |db| CODES.get(db, &reference)).await?;
+        if code.is_some_and(|it| it.claimed_by == Some(request)) {
+            return Ok(paid);
+        }
+        // Success would let a second sale of the same price go unpaid.
         let (amount, payee) = (show(paid.amount_minor, currency()?), paid.to_name);
         return Err(Problem::conflict(format!("Code already used for {amount} to {payee}.")));
     }
-    let set_claimed = async |is_claimed: bool| {
-        let [from, to] =
-            [!is_claimed, is_claimed].map(|is_claimed| Code { text: text.clone(), is_claimed });
+    let replace = async |claims: [Option<[u8; 16]>; 2]| {
+        let [from, to] = claims.map(|claimed_by| Code { text: text.clone(), claimed_by });
         app.with_db(move |db| CODES.replace(db, &reference, &from, &to)).await
     };
-    if !set_claimed(true).await? {
+    if !replace([None, Some(request)]).await? {
         return Err(Problem::conflict("Invalid code. Transaction failed."));
     }
     let ends = [offline_account(user), store];
     let paid = pay_from(client, &me, reference, ends, (minor, Some(place))).await;
     if paid.is_err() {
-        set_claimed(false).await?;
+        replace([Some(request), None]).await?;
     }
     paid
 }

@@ -51,7 +51,7 @@ const CHANGE: &str = "INSERT INTO password (hash, who) VALUES ($1, $2) \
      ON CONFLICT (who) DO UPDATE SET hash = excluded.hash";
 const LOG_IN: &str = "INSERT INTO login (token, who, began, ends) VALUES ($1, $2, $3, $4) ON CONFLICT (token) DO NOTHING";
 const LOGGED_IN: &str = "SELECT who, ends FROM login WHERE token = $1 AND ends > $2";
-const EXTEND: &str = "UPDATE login SET ends = $1 WHERE token = $2";
+const EXTEND: &str = "UPDATE login SET ends = $1 WHERE token = $2 AND ends - began >= $3";
 const REHASH: &str = "UPDATE password SET hash = $1 WHERE who = $2 AND hash = $3";
 const LOG_OUT: &str = "DELETE FROM login WHERE token = $1";
 const LOG_OUT_EVERYWHERE: &str = "DELETE FROM login WHERE who = $1 OR ends <= $2";
@@ -151,9 +151,15 @@ pub(crate) fn find_session(
     Ok(found.into_iter().next().and_then(read))
 }
 
-/// Moves a session's expiry time, unless it was revoked.
-pub(crate) fn extend(db: &dyn Database, token: Hash, ends: u64) -> Result<(), StoreError> {
-    db.change(&[(EXTEND, vec![ends.into(), (*token.as_bytes()).into()])]).map(drop)
+/// Restarts a session's lifetime, unless it was revoked or issued with a shorter lifetime.
+pub(crate) fn extend(
+    db: &dyn Database,
+    token: Hash,
+    now: u64,
+    lifetime: u64,
+) -> Result<(), StoreError> {
+    let values = vec![(now + lifetime).into(), (*token.as_bytes()).into(), lifetime.into()];
+    db.change(&[(EXTEND, values)]).map(drop)
 }
 
 /// Replaces a password's hash, unless the password has changed meanwhile.

@@ -126,6 +126,9 @@ fn rails_and_conversion_report_their_real_outcome() {
         .post("/api/refund", &json!({ "txn_id": paid["txn_id"] }))
         .says(400, "without conversion");
 
+    let exchange = staff.read("/v1/rates")["accounts"][0]["account"].take();
+    switch.post("/api/pay", &payment(&json!({ "user_id": exchange }))).says(404, "User not found");
+
     let over_rail = payment(&json!({ "payment_rail": "boost", "merchant_id": "M123" }));
     behave(wallets, Reject, Normal);
     assert_eq!(switch.post("/api/pay", &over_rail).is(402)["status"], "failed");
@@ -145,6 +148,14 @@ fn rails_and_conversion_report_their_real_outcome() {
     ];
     assert_eq!(filters.map(listed), [1, 2, 3, 0]);
     switch.get("/api/dashboard/transactions?start_date=soon").says(400, "start_date");
+
+    behave(wallets, Reject, Normal);
+    open(&staff, &switch, "ali", "MYR", 100);
+    let code = json!({ "qr_type": "tng", "merchant_id": "M123", "amount": 5 });
+    let code = switch.post("/api/qr/generate", &code).is(201)["qr_code"]["qr_code_id"].take();
+    let route = |user| json!({ "qr_code_id": code, "scanner_wallet": "boost", "user_id": user });
+    switch.post("/api/qr/route", &route("siti")).says(402, "Nothing was paid");
+    switch.post("/api/qr/route", &route("ali")).says(400, "payment has failed");
     audited(&staff);
 }
 
@@ -192,8 +203,16 @@ fn tokens_and_codes_pay_once_across_restores_and_expire_by_the_banks_clock() {
     let redeemed = keyed().is(200)["txn_id"].take();
     assert_eq!(keyed().is(200)["txn_id"], redeemed);
     let paid = route(&code, "siti").is(202)["transaction"]["txn_id"].take();
+    let scan = |code: &Value, amount: u32| {
+        switch.post(
+            "/api/pay",
+            &payment(&json!({ "amount": amount, "metadata": { "qr_code_id": code } })),
+        )
+    };
+    scan(&old, 29).says(400, "differs from the QR code");
     for loss in Loss::ALL {
         site.recover(loss);
+        assert_eq!(scan(&code, 30).is(202)["transaction"]["id"], transaction(&switch, &paid)["id"]);
         assert_eq!(redeem(&token).is(400)["reason"], "already_used");
         route(&code, "ali").says(400, "Another user has paid this code");
         assert_eq!(route(&code, "siti").is(202)["transaction"]["txn_id"], paid);
@@ -206,9 +225,41 @@ fn tokens_and_codes_pay_once_across_restores_and_expire_by_the_banks_clock() {
     advance(&site.staff(), DAY + 1);
     assert_eq!(redeem(&late).is(400)["reason"], "expired");
     route(&old, "siti").says(400, "expired");
+    scan(&old, 30).says(400, "expired");
     assert_eq!(
         switch.post("/api/qr/scan", &json!({ "qr_code_id": old })).is(400)["qr_status"],
         "expired"
     );
     audited(&site.staff());
+}
+
+#[test]
+fn dashboards_follow_cancelled_tokens_and_erased_merchants() {
+    let (site, anonymous) = start("switch", "");
+    let staff = site.staff();
+    let switch = anonymous.bearer(&api_key(&staff, ALL_SCOPES));
+    let [siti, shop] =
+        [("siti", 100), ("SHOP", 0)].map(|(id, major)| open(&staff, &switch, id, "MYR", major));
+    let create =
+        json!({ "token_operation": "create", "user_id": "siti", "amount": 5, "currency": "MYR" });
+    let token = switch.post("/api/payoffline", &create).is(201)["token"]["token_id"].take();
+    let cancel = |user| json!({ "token_operation": "cancel", "token_id": token, "user_id": user });
+    switch.post("/api/payoffline", &cancel("SHOP")).says(404, "Token not found");
+    switch.post("/api/payoffline", &cancel("siti")).is(200);
+    assert_eq!(balance(&staff, &siti), 10_000);
+    assert_eq!(switch.get("/api/dashboard/tokens").is(200)["tokens"][0]["status"], "cancelled");
+
+    let paid = switch.post("/api/pay", &payment(&json!({}))).is(202)["txn_id"].take();
+    switch.post("/api/refund", &json!({ "txn_id": paid })).is(200);
+    let code = json!({ "qr_type": "merchant", "merchant_id": "SHOP", "amount": 30 });
+    let code = switch.post("/api/qr/generate", &code).is(201)["qr_code"]["qr_code_id"].take();
+    let pages = ["/api/transactions".to_owned(), format!("/api/status/{}", text(&paid))];
+    let named = || pages.each_ref().map(|it| switch.get(it).is(200).to_string().contains("SHOP"));
+    assert_eq!(named(), [true; 2]);
+    for step in ["pause", "close", "erase"] {
+        staff.ok(&format!("/v1/accounts/{shop}/{step}"), &json!({}));
+    }
+    assert_eq!(named(), [false; 2]);
+    switch.post("/api/qr/scan", &json!({ "qr_code_id": code })).is(404);
+    assert_eq!(transaction(&switch, &paid)["user_id"], "siti");
 }

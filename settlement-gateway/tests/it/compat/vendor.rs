@@ -137,7 +137,10 @@ fn a_code_pays_once_across_restores_and_a_rejected_payment_returns_to_its_balanc
     pay(&vendor, &user, &json!("ABCDEFGH"), 10, NEAR)
         .says(400, "Invalid code. Transaction failed.");
     pay(&vendor, &user, &first[0], 201, NEAR).says(400, "Insufficient balance. Available: 200.0");
-    pay(&vendor, &user, &first[0], 10, NEAR).says(200, "Offline payment successful.");
+    let keyed = vendor.with("idempotency-key", "sale-1");
+    for _ in 0..2 {
+        pay(&keyed, &user, &first[0], 10, NEAR).says(200, "Offline payment successful.");
+    }
     pay(&vendor, &user, &first[1], 40, FAR).says(200, "payment flagged. distance > 20km");
     for loss in Loss::ALL {
         site.recover(loss);

@@ -1,6 +1,7 @@
 //! PayFlow's API at a real bank.
 
 use super::{Legacy, api_key, open_routes, start};
+use crate::command_line::unused;
 use crate::events::text;
 use crate::external::behave;
 use crate::external::seeded::site::Loss;
@@ -172,4 +173,15 @@ fn a_withdrawal_is_held_paid_once_across_restores_and_never_shown_as_paid_early(
     wallet.get(&page).says(400, "Withdrawal failed");
     assert_eq!(balance(&user), 500.0);
     audited(&site.staff());
+}
+
+#[test]
+fn payapp_does_not_extend_a_wallet_session() {
+    let ((mut site, wallet), payapp) = (start("wallet", ""), unused());
+    site.edit("bank/gateway.toml", |it| it.replacen('[', &format!("['payapp={payapp}', "), 1));
+    site.recover(Loss::Nothing);
+    let (_, token) = register(&wallet);
+    Legacy::new(&format!("http://{payapp}")).bearer(&token).get("/api/auth/me").is(200);
+    advance(&site.staff(), 1_801);
+    wallet.bearer(&token).get("/auth/me").is(401);
 }

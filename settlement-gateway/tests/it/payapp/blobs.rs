@@ -45,14 +45,15 @@ async fn nobody_spends_the_money_of_another_or_pays_twice() {
         assert_eq!([&asha, &bob, &shop].map(|it| bank.booked(it)), [90_000, 900, 10_100]);
 
         // The payee hears of a refusal, so it is final.
-        let large = bob.blob(&shop, 50.0);
-        assert_eq!(bob.sync(&large), "rejected: Insufficient balance");
+        let ravi = bank.user("ravi", 9);
+        let large = ravi.blob(&shop, 50.0);
+        assert_eq!(ravi.sync(&large), "rejected: Insufficient balance");
         assert_eq!(
             shop.sync(&large),
             "rejected: This payment was rejected when the payer submitted it"
         );
-        bank.on(&bob, "fund", &json!({ "amount_minor": 5_000 }));
-        assert_eq!(bob.sync(&large), "rejected: Insufficient balance");
+        bank.on(&ravi, "fund", &json!({ "amount_minor": 5_000 }));
+        assert_eq!(ravi.sync(&large), "rejected: Insufficient balance");
         // One sync pays the limit at most.
         let blobs = [300.0, 300.0, 20.0].map(|it| asha.blob(&shop, it));
         let results = asha.post(SYNC, &json!({ "blobs": blobs }))["results"].clone();

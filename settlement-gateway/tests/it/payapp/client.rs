@@ -103,3 +103,37 @@ async fn the_balance_that_the_app_shows_can_be_paid_online() {
     })
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_payment_that_nobody_reviews_is_rejected_after_thirty_days() {
+    at_bank(|bank| {
+        let (asha, shop) = (bank.user("asha", 100), bank.shop("chai"));
+        bank.staff.ok("/v1/risk/large", &json!({ "action": "hold", "above": 5 }));
+        let blob = asha.blob(&shop, 10.0);
+        for _ in 0..2 {
+            assert!(asha.sync(&blob).starts_with("pending"));
+            advance(&bank.staff, 15 * DAY);
+            crate::gateway::until(&bank.staff, "/v1/holds", |it| it["holds"] == json!([]));
+        }
+        assert_eq!(
+            asha.sync(&blob),
+            "rejected: The bank did not review this payment within 30 days"
+        );
+        assert_eq!([asha.balance(), shop.balance()], [100.0, 0.0]);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn money_that_was_received_offline_can_be_spent_offline() {
+    at_bank(|bank| {
+        let (asha, ravi, shop) = (bank.user("asha", 300), bank.user("ravi", 1), bank.shop("chai"));
+        let (received, spent) = (asha.blob(&ravi, 200.0), ravi.blob(&shop, 133.333));
+        let synced = ravi.post("/api/offline/sync", &json!({ "blobs": [spent, received] }));
+        let first = &synced["results"][0];
+        assert_eq!((&first["id"], text(&first["status"])), (&spent["id"], "pending"));
+        assert_eq!([asha.sync(&received), ravi.sync(&spent)], ["accepted: Settled"; 2]);
+        assert_eq!([ravi.balance(), shop.balance()], [67.67, 133.33]);
+    })
+    .await;
+}

@@ -14,6 +14,10 @@ const SHOP: &str = "22222222-2222-4222-8222-222222222222";
 const GONE: &str = "33333333-3333-4333-8333-333333333333";
 const TOKEN: &str = "44444444-4444-4444-8444-444444444444";
 const TOKEN_NONCE: &str = "0123456789abcdef0123456789abcdef";
+/// The ID and nonce of a token that only its payer has synced.
+const SPENT: &str = "99999999-9999-4999-8999-999999999999";
+/// The ID and nonce of a token that the old server pays after the import.
+const LATE: &str = "aaaaaaaa-aaaa-4aaa-8aaa-aaaaaaaaaaaa";
 const USED_NONCE: &str = "55555555-5555-4555-8555-555555555555";
 const SECRET: &str = "the-old-servers-own-random-secret-key";
 /// `password123`, as Python's bcrypt hashes it.
@@ -37,9 +41,12 @@ fn database() -> String {
             ('66666666-6666-4666-8666-666666666666', 'debt@demo.com', NULL, '{HASH}', 'Debt', 'USER', 1, -5, 0, true, 0, NULL),
             ('77777777-7777-4777-8777-777777777777', 'taken@example.org', NULL, '{HASH}', 'Taken', 'USER', 1, 7, 0, true, 0, NULL),
             ('88888888-8888-4888-8888-888888888888', 'plain@demo.com', NULL, 'secret', 'Plain', 'USER', 1, 1, 0, true, 0, NULL);
-         INSERT INTO offline_tokens VALUES ('{TOKEN}', '{ALICE}', 100, '{issued}', '{TOKEN_NONCE}', 'ab12', 'REVOKED');
+         INSERT INTO offline_tokens VALUES ('{TOKEN}', '{ALICE}', 100, '{issued}', '{TOKEN_NONCE}', 'ab12', 'REVOKED'),
+            ('{SPENT}', '{ALICE}', 50, '{issued}', '{SPENT}', 'ab12', 'CONSUMED'),
+            ('{LATE}', '{ALICE}', 50, '{issued}', '{LATE}', 'ab12', 'ACTIVE');
          INSERT INTO transactions VALUES ('t1', '{ALICE}', '{SHOP}', 15, 'SETTLED', '{USED_NONCE}'),
-            ('t2', '{ALICE}', NULL, 9, 'SETTLED', 'unclaimed'), ('t3', '{ALICE}', '{SHOP}', 1, 'FAILED', 'failed');"
+            ('t2', '{ALICE}', NULL, 9, 'SETTLED', 'unclaimed'), ('t3', '{ALICE}', '{SHOP}', 1, 'FAILED', 'failed'),
+            ('t4', '{ALICE}', NULL, 22, 'SETTLED', '{SPENT}');"
     )
 }
 
@@ -94,6 +101,9 @@ async fn users_keep_their_ids_passwords_money_and_sessions() {
     let (staff, app) = (connect(&dir), App::at(&base));
     app.register("taken", "user");
     fails(&dir, &["import", "payapp", "missing.db"], 2, "SQLite database");
+    let refused = command(&dir, &["import", "payapp", "host=db password=S3cret"]).output().unwrap();
+    let refused = String::from_utf8(refused.stderr).unwrap();
+    assert!(refused.contains("postgres://USER") && !refused.contains("S3cret"), "{refused}");
     let published = json!({ "secret_key": "hackathon-offline-pay-secret-2024" });
     assert_eq!(staff.post("/v1/imports/payapp", &published).0, 400);
 
@@ -122,7 +132,7 @@ async fn users_keep_their_ids_passwords_money_and_sessions() {
     let (status, report) = import(&dir, &source, &["--skip-bad-rows"]);
     assert_eq!(
         (status, &report["new"], &report["nonces"], &report["tokens"]),
-        (0, &sums(3, 1_000_010), &json!(2), &json!(1))
+        (0, &sums(3, 1_000_010), &json!(2), &json!(3))
     );
 
     let me = |app: &App| app.ask("GET", "/api/auth/me", &Value::Null);
@@ -147,6 +157,8 @@ async fn users_keep_their_ids_passwords_money_and_sessions() {
 
     let old = super::with(&alice.blob(&shop, 15.0), "nonce", USED_NONCE);
     assert_eq!([alice.sync(&old), shop.sync(&old)], ["duplicate: Already processed"; 2]);
+    let unclaimed = super::with(&alice.blob(&shop, 9.0), "nonce", "unclaimed");
+    assert_eq!(alice.sync(&unclaimed), "duplicate: Already processed");
     let retry = super::with(&online(&shop, 15.0), "nonce", USED_NONCE);
     alice.refused("/api/payments/online", &retry, 409, "Nonce already used for another payment");
     assert_eq!(
@@ -154,14 +166,21 @@ async fn users_keep_their_ids_passwords_money_and_sessions() {
         "accepted: Settled",
         "the old server's limit"
     );
-    let token = |signature: &str| {
+    let token = |[id, nonce, signature]: [&str; 3], amount: f64| {
         let item = json!({
-            "token_id": TOKEN, "sender_id": ALICE, "receiver_id": SHOP, "amount": 60.0, "nonce": TOKEN_NONCE,
+            "token_id": id, "sender_id": ALICE, "receiver_id": SHOP, "amount": amount, "nonce": nonce,
             "signature": signature, "device_timestamp": "2026-12-26T18:30:00",
         });
         shop.post("/api/sync/transactions", &json!({ "transactions": [item] }))["results"][0]["status"].take()
     };
-    assert_eq!(["ab13", "ab12", "ab12"].map(token), ["failed", "settled", "duplicate"]);
+    assert_eq!(
+        ["ab13", "ab12", "ab12"].map(|it| token([TOKEN, TOKEN_NONCE, it], 60.0)),
+        ["failed", "settled", "duplicate"]
+    );
+    assert_eq!([0; 2].map(|_| token([SPENT, SPENT, "ab12"], 22.0)), ["settled", "duplicate"]);
+    let late = json!({ "nonce": LATE, "payer": ALICE, "payee": SHOP, "amount_minor": 3_000 });
+    staff.ok("/v1/imports/payapp", &json!({ "nonces": [late] }));
+    assert_eq!(token([LATE, LATE, "ab12"], 30.0), "duplicate");
 
     // A repeat books nothing, and does not bring back a revoked login.
     staff.ok(&format!("/v1/holders/{ALICE}/end"), &json!({}));
@@ -172,7 +191,7 @@ async fn users_keep_their_ids_passwords_money_and_sessions() {
     );
     assert_eq!(
         ([ALICE, SHOP].map(|it| balance(&staff, it)), me(&alice).0),
-        ([592_500, 407_510], 401)
+        ([592_500, 409_710], 401)
     );
     assert!(!staff.read("/v1/change-requests").to_string().contains("$2b$"));
     audited(&staff);

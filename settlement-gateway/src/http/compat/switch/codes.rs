@@ -160,7 +160,7 @@ pub(super) async fn route(client: Client, Input(body): Input) -> Reply {
         return Err(Problem::input(unsupported(&code, &wallet))
             .with_params(json!({ "routing_info": { "compatible": false } })));
     }
-    let (code, paid) = codes::pay(&client, code, body.text("user_id"), &wallet).await?;
+    let (code, paid) = codes::route(&client, code, body.text("user_id"), &wallet).await?;
     check_not_failed(&paid)?;
     let response = json!({
         "transaction": render_transaction(&paid), "qr_code": render(app, &code)?,
@@ -183,7 +183,7 @@ pub(super) async fn demo(client: Client, Input(body): Input) -> Reply {
     let user = body.optional("user_id").or(body.optional("customer_user_id")).unwrap_or(DEMO_USER);
     let code =
         codes::create(&client, "tng", merchant, (ringgit, minor), 60 * DEFAULT_MINUTES).await?;
-    let (code, paid) = codes::pay(&client, code, user, "boost").await?;
+    let (code, paid) = codes::route(&client, code, user, "boost").await?;
     check_not_failed(&paid)?;
     let (qr_code, transaction) = (render(app, &code)?, render_transaction(&paid));
     let scan = json!({

@@ -18,7 +18,7 @@ use jiff::Timestamp;
 use jiff::civil::{Date, DateTime};
 use jiff::tz::TimeZone;
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) const PAGE: Spec = &[("page", Null(&Integer)), ("limit", Null(&Integer))];
 #[rustfmt::skip]
@@ -168,7 +168,14 @@ pub(super) async fn overview(client: Client) -> Reply {
     let codes = codes.iter().map(|it| it.status(now));
     let codes = count_by("total_qr_codes", &["active", "scanned", "expired"], codes);
     let health = health_report(app).1;
+    let merchants = BTreeSet::from_iter(all.iter().filter_map(|it| it.labels.merchant.id.as_ref()));
+    let seconds: u64 = all.iter().map(|it| it.updated.saturating_sub(it.created)).sum();
     let response = json!({
+        // The original's analytics page reads the top level.
+        "total_transactions": all.len(), "total_volume": totals["total_volume"],
+        "success_rate": totals["success_rate"], "failed_transactions": totals["failed"],
+        "avg_processing_time": seconds / all.len().max(1) as u64, "active_merchants": merchants.len(),
+        "qr_codes_generated": codes["total_qr_codes"], "offline_tokens": tokens["total_tokens"],
         "summary": {
             "total_transactions": all.len(), "total_volume_myr": totals["total_volume"],
             "success_rate_percent": totals["success_rate"], "active_tokens": tokens["active"],

@@ -3,7 +3,7 @@
 //! Browsers open both without a login, so a reference alone reveals only the status, and changes
 //! nothing.
 
-use super::{App, tx_ref};
+use super::{App, provider_reference};
 use crate::dto::external::{ExternalPayment, Kind, Status};
 use crate::http::compat::api::page;
 use crate::http::compat::auth;
@@ -19,6 +19,7 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::{Html, Response};
 use hundi_node::api::guard;
 use hundi_node::money::parse_currency;
+use hundi_node::websocket::{self, Limits};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::sync::Arc;
@@ -98,15 +99,18 @@ pub(super) async fn socket(
     let busy = |_| Problem::unavailable("too many sockets are open: try again later");
     let permit = SOCKETS.try_acquire().map_err(busy)?;
     let token = guard::bearer(&headers).map(str::to_owned);
-    let upgrade = upgrade.max_message_size(MESSAGE_BYTES_MAX).max_frame_size(MESSAGE_BYTES_MAX);
-    Ok(upgrade.on_upgrade(async move |mut socket| {
-        let done = timeout(SOCKET_LIFETIME, report(app, &mut socket, token)).await;
-        let (code, reason) = match done {
-            Ok(Ok(close)) => close,
-            _ => (close_code::AGAIN, "Connect again"),
-        };
-        drop(socket.send(Message::Close(Some(CloseFrame { code, reason: reason.into() }))).await);
-        drop(permit);
+    let limits =
+        Limits { incoming_bytes_max: MESSAGE_BYTES_MAX, outgoing_bytes_max: MESSAGE_BYTES_MAX };
+    Ok(websocket::accept(upgrade, limits, |socket| {
+        Box::pin(async move {
+            let (code, reason) = match timeout(SOCKET_LIFETIME, report(app, socket, token)).await {
+                Ok(Ok(close)) => close,
+                _ => (close_code::AGAIN, "Connect again"),
+            };
+            let close = Message::Close(Some(CloseFrame { code, reason: reason.into() }));
+            drop(timeout(websocket::CLOSE_TIMEOUT, socket.send(close)).await);
+            drop(permit);
+        })
     }))
 }
 
@@ -142,7 +146,7 @@ async fn report(
     };
     let terms = &payment.terms;
     let mut outcome = json!({
-        "status": word(&payment), "message": message(&payment), "tx_ref": tx_ref(&payment),
+        "status": word(&payment), "message": message(&payment), "tx_ref": provider_reference(&payment),
         "user_id": null, "amount": null, "currency": null,
     });
     if matches!(identity, Some(Identity::Customer(me)) if owns_account(&me, &terms.account)) {

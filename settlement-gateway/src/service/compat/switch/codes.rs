@@ -1,7 +1,7 @@
 //! The switch's QR codes: single-use requests for a fixed amount. A code's payment has an ID that
 //! is derived from the code, so the journal posts it once.
 
-use super::transactions::{self, Kind, Labels, NewPayment, Transaction, merchant_code};
+use super::transactions::{self, Kind, Labels, NewPayment, Status, Transaction, merchant_code};
 use super::{CURRENCY, DASHBOARD_ROWS, Party, currency, validate_id};
 use crate::base::payment_id::PaymentId;
 use crate::dto::integrations::ApiScope;
@@ -17,7 +17,7 @@ use hundi_risk::DAY;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-/// Keyed by ID, which begins with the creation time.
+/// Keyed by ID, which begins with the creation time, and erased with the merchant's account.
 const CODES: Collection<Code> = Collection::of("switch code");
 pub(crate) const LIFETIME_MAX: u64 = 30 * DAY;
 
@@ -63,10 +63,12 @@ pub(crate) async fn create(
     lifetime: u64,
 ) -> Result<Code, Problem> {
     client.require(&[ApiScope::TakePayments])?;
-    match Scheme::from_id(kind) {
-        Some(scheme) => drop(merchant_code(scheme, merchant, (money, minor))?),
-        None => drop(Party::merchant(client, merchant, money, currency(CURRENCY)?).await?),
-    }
+    let payee = match Scheme::from_id(kind) {
+        Some(scheme) => merchant_code(scheme, merchant, (money, minor)).map(|_| None)?,
+        None => {
+            Some(Party::merchant(client, merchant, money, currency(CURRENCY)?).await?.account.0)
+        }
+    };
     let (created, mut id) = (client.app.clock.now(), random()?);
     id[..5].copy_from_slice(&time_prefix(created));
     let code = Code {
@@ -80,7 +82,7 @@ pub(crate) async fn create(
         scanned: None,
     };
     let prune = CODES.forgetting_before(&time_prefix(created.saturating_sub(LIFETIME_MAX + DAY)));
-    let insert = CODES.adding(&id, None, &code)?;
+    let insert = CODES.adding(&id, payee, &code)?;
     client.app.with_db(move |db| db.change(&[prune, insert])).await.map(|_| code)
 }
 
@@ -100,35 +102,56 @@ pub(crate) async fn scan(client: &Client, code: Code) -> Result<Option<Code>, Pr
     marked.await
 }
 
-/// Pays a code from a user's wallet. Repeating it returns the same transaction.
-pub(crate) async fn pay(
+/// Pays a code from a user's wallet.
+pub(crate) async fn route(
     client: &Client,
     code: Code,
     user: &str,
     wallet: &str,
 ) -> Result<(Code, Transaction), Problem> {
-    let (app, id) = (&client.app, derive_id("hundi 2026 payment of a switch code", &code.id));
-    if app.clock.now() >= code.expires && external::find(app, id).await?.is_none() {
-        return Err(Problem::conflict("QR code is not valid for payment: expired"));
-    }
     let labels = Labels {
         kind: Kind::Code,
         method: Some("qr_scan".to_owned()),
         rail: Some(wallet.to_owned()),
-        code: Some(PaymentId(code.id).to_string()),
         metadata: json!({ "qr_type": code.kind, "scanner_wallet": wallet }),
         ..Labels::default()
     };
     let new = NewPayment {
         user: user.to_owned(),
         merchant: code.merchant.clone(),
-        scheme: Scheme::from_id(&code.kind),
+        scheme: None,
         wallet: Some(wallet.to_owned()),
         currency: currency(&code.currency)?,
         minor: code.minor,
         labels,
     };
+    pay(client, code, new).await
+}
+
+/// Makes a code's one payment. Repeating it returns the same transaction.
+pub(crate) async fn pay(
+    client: &Client,
+    code: Code,
+    mut new: NewPayment,
+) -> Result<(Code, Transaction), Problem> {
+    client.require(&[ApiScope::PayOut])?;
+    let (app, id) = (&client.app, derive_id("hundi 2026 payment of a switch code", &code.id));
+    if app.clock.now() >= code.expires && external::find(app, id).await?.is_none() {
+        return Err(Problem::conflict("QR code is not valid for payment: expired"));
+    }
+    if (new.merchant.trim(), &new.currency.code(), new.minor)
+        != (&code.merchant, &code.currency, code.minor)
+    {
+        return Err(Problem::conflict(
+            "the merchant, amount or currency differs from the QR code's",
+        ));
+    }
+    (new.scheme, new.labels.code) =
+        (Scheme::from_id(&code.kind), Some(PaymentId(code.id).to_string()));
     let paid = transactions::pay(client, id, new).await?;
+    if paid.status == Status::Failed {
+        return Ok((code, paid));
+    }
     Ok((scan(client, code.clone()).await.ok().flatten().unwrap_or(code), paid))
 }
 

@@ -1,7 +1,7 @@
 //! The switch's offline tokens. Each is a customer's voucher, and its secret is the voucher's short
 //! code, which is not stored.
 
-use super::transactions::{self, Kind, Labels, Transaction};
+use super::transactions::{self, Kind, Labels, Merchant, Transaction};
 use super::{DASHBOARD_ROWS, Party, currency};
 use crate::dto::integrations::ApiScope;
 use crate::dto::vouchers::{RedeemedVoucher, Sheet as SheetResponse};
@@ -9,6 +9,7 @@ use crate::service::compat::client::Client;
 use crate::service::compat::native;
 use crate::service::error::Problem;
 use crate::service::idempotency::replay;
+use crate::service::posting::lookup;
 use crate::service::{Service, random};
 use crate::storage::db::collections::Collection;
 use crate::storage::db::vouchers;
@@ -16,7 +17,7 @@ use hundi_journal::account::CustomerId;
 use hundi_journal::hold::EscrowId;
 use hundi_ledger::money::Currency;
 use serde::{Deserialize, Serialize};
-use serde_json::json;
+use serde_json::{Value, json};
 use std::sync::Arc;
 
 /// Keyed by creation time and sheet number, and erased with the user's account.
@@ -74,7 +75,25 @@ pub(crate) async fn create(
 
 async fn find_sheet(app: &Service, number: u32) -> Result<vouchers::Sheet, Problem> {
     let found = app.with_db(move |db| vouchers::sheet(db, number)).await?;
-    found.ok_or_else(|| Problem::not_found("there is no such token").with_code("no-voucher"))
+    found.ok_or_else(no_token)
+}
+
+fn no_token() -> Problem {
+    Problem::not_found("there is no such token").with_code("no-voucher")
+}
+
+/// Stops a user's token, and returns its money.
+pub(crate) async fn cancel(client: &Client, number: u32, user: &str) -> Result<(), Problem> {
+    client.require(&[ApiScope::PayOut])?;
+    let sheet = find_sheet(&client.app, number).await?;
+    let user = Party::user(client, user, currency(&sheet.currency)?).await?;
+    if user.account.0 != sheet.account {
+        return Err(no_token());
+    }
+    if lookup::find_posted(&client.app, sheet.escrow().voucher(1)).await?.is_some() {
+        return Err(Problem::conflict("this token was redeemed").with_code("voucher-taken"));
+    }
+    client.post("/v1/vouchers/{id}/stop", &number.to_string(), Value::Null).await.map(drop)
 }
 
 /// Pays a token to a merchant.
@@ -95,7 +114,9 @@ pub(crate) async fn redeem(
         None => take.await?,
     })?;
     // The secret alone selects the voucher.
-    let number = taken.number.split('-').next().and_then(|it| it.parse().ok()).unwrap_or(number);
+    let parts = taken.number.split_once('-');
+    let parts = parts.and_then(|(sheet, place)| sheet.parse().ok().zip(place.parse().ok()));
+    let (number, place) = parts.ok_or_else(|| Problem::internal("malformed voucher number"))?;
     let sheet = find_sheet(app, number).await?;
     let id = key(sheet.made, number);
     let marked = app.with_db_at(move |db, now| {
@@ -106,12 +127,13 @@ pub(crate) async fn redeem(
     let labels = Labels {
         kind: Kind::Token,
         user_id: marked.await.ok().flatten(),
-        merchant_id: Some(merchant.to_owned()),
+        merchant: Merchant { id: Some(merchant.to_owned()), name: None },
         method: Some("offline_token".to_owned()),
         rail: Some("offline".to_owned()),
         ..Labels::default()
     };
-    transactions::record(client, sheet.escrow().voucher(1), CustomerId(sheet.account), labels).await
+    let parties = (CustomerId(sheet.account), Some(payee.account));
+    transactions::record(client, sheet.escrow().voucher(place), parties, labels).await
 }
 
 /// Lists the newest tokens first, each with its status.
@@ -119,17 +141,23 @@ pub(crate) async fn recent(client: &Client) -> Result<Vec<(Token, &'static str)>
     client.require(&[ApiScope::Read])?;
     let (app, now) = (&client.app, client.app.clock.now());
     let rows = app.with_db(|db| TOKENS.before(db, None, &[u8::MAX], DASHBOARD_ROWS)).await?;
-    let listed = app.bank.ask(move |bank| {
-        let with_status = |(_, token): (_, Token)| {
-            let is_held = bank.open_holds().contains_key(&EscrowId::new(&token.reference, 0));
-            let status = match token.redeemed {
-                None if now >= token.expires => "expired",
-                None if is_held => "active",
-                _ => "redeemed",
-            };
-            (token, status)
+    let ids = Vec::from_iter(rows.iter().map(|(_, it)| EscrowId::new(&it.reference, 0)));
+    let held = app
+        .bank
+        .ask(move |bank| Vec::from_iter(ids.iter().map(|it| bank.open_holds().contains_key(it))));
+    let mut all = Vec::with_capacity(rows.len());
+    for ((_, token), is_held) in rows.into_iter().zip(held.await?) {
+        // The token may have been redeemed or stopped through the bank's own API.
+        let payment = EscrowId::new(&token.reference, 0).voucher(1);
+        let is_paid = token.redeemed.is_some()
+            || !is_held && lookup::find_posted(app, payment).await?.is_some();
+        let status = match (is_paid, is_held) {
+            (true, _) => "redeemed",
+            _ if now >= token.expires => "expired",
+            (_, true) => "active",
+            (_, false) => "cancelled",
         };
-        rows.into_iter().map(with_status).collect()
-    });
-    Ok(listed.await?)
+        all.push((token, status));
+    }
+    Ok(all)
 }

@@ -1,7 +1,7 @@
 //! The switch's payments and refunds. Amounts and outcomes come from the bank; the database adds
 //! only the client's own labels, and an index for the dashboards.
 
-use super::{CURRENCY, DASHBOARD_ROWS, Party, currency, validate_id};
+use super::{CURRENCY, DASHBOARD_ROWS, Party, currency, find_account, validate_id};
 use crate::base::payment_id::PaymentId;
 use crate::config::rails::BOOKS;
 use crate::dto::external::{ExternalPayment, Status as ExternalStatus};
@@ -20,9 +20,12 @@ use hundi_node::money::show;
 use hundi_qr::{MerchantAccount, MerchantCode, Scheme};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 
 /// Keyed by creation time and ID, and erased with the payer's account.
 const TRANSACTIONS: Collection<Transaction> = Collection::of("switch transaction");
+/// A transaction's merchant, under the same key. It is erased with the merchant's account.
+const MERCHANTS: Collection<Merchant> = Collection::of("switch merchant");
 const LABELS_BYTES_MAX: usize = 4_096;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -45,13 +48,19 @@ pub(crate) enum Status {
     Refunded,
 }
 
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Merchant {
+    pub(crate) id: Option<String>,
+    pub(crate) name: Option<String>,
+}
+
 /// A client's description of its transaction.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Labels {
     pub(crate) kind: Kind,
     pub(crate) user_id: Option<String>,
-    pub(crate) merchant_id: Option<String>,
-    pub(crate) merchant_name: Option<String>,
+    #[serde(skip)]
+    pub(crate) merchant: Merchant,
     pub(crate) method: Option<String>,
     pub(crate) rail: Option<String>,
     pub(crate) code: Option<String>,
@@ -163,20 +172,21 @@ pub(crate) async fn find(app: &Service, id: [u8; 16]) -> Result<Option<Transacti
     app.with_db(move |db| {
         let Some(stored) = TRANSACTIONS.get(db, &current.key())? else { return Ok(Some(current)) };
         let Transaction { labels, recorded_micros, account, .. } = stored.clone();
-        let current = Transaction { labels, recorded_micros, account, ..current };
+        let mut current = Transaction { labels, recorded_micros, account, ..current };
         if current != stored {
             TRANSACTIONS.replace(db, &current.key(), &stored, &current)?;
         }
+        current.labels.merchant = MERCHANTS.get(db, &current.key())?.unwrap_or_default();
         Ok(Some(current))
     })
     .await
 }
 
-/// Adds a transaction to the index and the audit log.
+/// Adds a transaction to the index and the audit log. `merchant` is `None` at another bank.
 pub(super) async fn record(
     client: &Client,
     id: [u8; 16],
-    user: CustomerId,
+    (user, merchant): (CustomerId, Option<CustomerId>),
     labels: Labels,
 ) -> Result<Transaction, Problem> {
     let app = &client.app;
@@ -186,9 +196,12 @@ pub(super) async fn record(
     let new = Transaction { labels, recorded_micros, account, ..new };
     let (_, minor) = new.converted_from.as_ref().unwrap_or(&new.amount);
     client.audit(id, user, *minor).await;
-    let insert = TRANSACTIONS.adding(&new.key(), Some(user.0), &new)?;
+    let insert = [
+        TRANSACTIONS.adding(&new.key(), Some(user.0), &new)?,
+        MERCHANTS.adding(&new.key(), Some(merchant.unwrap_or(user).0), &new.labels.merchant)?,
+    ];
     // The money has moved, so the client must get its receipt.
-    if let Err(problem) = app.with_db(move |db| db.change(&[insert])).await {
+    if let Err(problem) = app.with_db(move |db| db.change(&insert)).await {
         tracing::error!(?problem, "failed to index a switch transaction");
     }
     Ok(new)
@@ -198,9 +211,14 @@ pub(super) async fn record(
 pub(crate) async fn recent(client: &Client) -> Result<Vec<Transaction>, Problem> {
     client.require(&[ApiScope::Read])?;
     let app = &client.app;
-    let rows = app.with_db(|db| TRANSACTIONS.before(db, None, &[u8::MAX], DASHBOARD_ROWS)).await?;
+    let read = app.with_db(|db| {
+        let rows = TRANSACTIONS.before(db, None, &[u8::MAX], DASHBOARD_ROWS)?;
+        Ok((rows, BTreeMap::from_iter(MERCHANTS.before(db, None, &[u8::MAX], DASHBOARD_ROWS)?)))
+    });
+    let (rows, mut merchants) = read.await?;
     let mut all = Vec::with_capacity(rows.len());
-    for (_, stored) in rows {
+    for (key, mut stored) in rows {
+        stored.labels.merchant = merchants.remove(&key).unwrap_or_default();
         all.extend(if stored.is_open() { find(app, stored.id).await? } else { Some(stored) });
     }
     all.sort_by_key(|it| std::cmp::Reverse(it.recorded_micros));
@@ -245,7 +263,7 @@ pub(crate) async fn pay(
     new: NewPayment,
 ) -> Result<Transaction, Problem> {
     client.require(&[ApiScope::PayOut])?;
-    if json!(new.labels).to_string().len() > LABELS_BYTES_MAX {
+    if json!((&new.labels, &new.labels.merchant)).to_string().len() > LABELS_BYTES_MAX {
         return Err(Problem::input(format!(
             "metadata and names must total less than {LABELS_BYTES_MAX} bytes"
         )));
@@ -267,15 +285,20 @@ pub(crate) async fn pay(
     };
     let paid = native::pay_quote(app, &payer.owner, id, Box::pin(quote)).await?;
     if paid.terms.account != payer.account.to_string() {
-        return Err(Problem::conflict("another user has paid this code: generate a new one"));
+        return Err(Problem::conflict(if paid.status == ExternalStatus::Failed {
+            "this code's payment has failed: generate a new one"
+        } else {
+            "another user has paid this code: generate a new one"
+        }));
     }
-    let labels = Labels {
-        user_id: Some(new.user),
-        merchant_id: Some(new.merchant),
-        merchant_name: new.labels.merchant_name.or(Some(paid.terms.to_name)),
-        ..new.labels
+    let payee = match new.scheme {
+        None => find_account(client, &new.merchant, new.currency).await?.map(|it| it.0),
+        Some(_) => None,
     };
-    record(client, id, payer.account, labels).await
+    let name = new.labels.merchant.name.or(Some(paid.terms.to_name));
+    let merchant = Merchant { id: Some(new.merchant), name };
+    let labels = Labels { user_id: Some(new.user), merchant, ..new.labels };
+    record(client, id, (payer.account, payee), labels).await
 }
 
 /// Refunds `minor` of a payment, or the rest of it.
@@ -315,7 +338,8 @@ pub(crate) async fn refund(
         metadata: json!({ "refund_of": PaymentId(original.id).to_string(), "refund_reason": reason }),
         ..original.labels.clone()
     };
-    let refund = record(client, id, parse(&original.account, "account")?, labels).await?;
+    let parties = (parse(&original.account, "account")?, Some(payee));
+    let refund = record(client, id, parties, labels).await?;
     drop(find(&client.app, original.id).await);
     Ok(refund)
 }
