@@ -35,9 +35,12 @@ impl Api {
     }
 
     pub fn get(&self, path: &str) -> (u16, Value) {
-        let request = self.agent.get(format!("{}{path}", self.base));
-        let answer = request.header("authorization", format!("Bearer {}", self.token)).call();
-        finish(answer).unwrap()
+        let send = || {
+            let request = self.agent.get(format!("{}{path}", self.base));
+            request.header("authorization", format!("Bearer {}", self.token)).call()
+        };
+        // The server may close a pooled connection after refusing a request whose body it has not read.
+        finish(send().or_else(|_| send())).unwrap()
     }
 
     pub fn post(&self, path: &str, body: &Value) -> (u16, Value) {
