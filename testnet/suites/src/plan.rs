@@ -5,7 +5,7 @@ use crate::suite::{CHECKS, Check, LINT, QUICK};
 use std::collections::BTreeSet;
 
 /// Shards of slow tests. Raise it when a shard takes too long for CI.
-const TEST_SHARDS: usize = 10;
+const TEST_SHARDS: usize = 20;
 
 /// What to run.
 #[derive(Debug)]
