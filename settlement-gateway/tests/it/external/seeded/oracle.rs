@@ -17,7 +17,7 @@ fn postings(plan: &Plan, rail: &str) -> ([i64; 2], [i64; 2]) {
     let fee = match (plan.kind, rail) {
         (Kind::Withdrawal, "flutterwave") => 1_075,
         (Kind::Withdrawal, _) => 2_500,
-        (Kind::Qr, "wallets") => 10,
+        (Kind::Qr, "wallets") => 12,
         (Kind::Qr, _) => 20,
         _ => plan.rail_minor().cast_signed() - minor,
     };
