@@ -72,7 +72,7 @@ pub struct ImportedToken {
     pub nonce: String,
     /// The old server's signature. Only its hash is stored.
     pub signature: String,
-    /// What the old server has debited for it, while no shop has collected it. This is deposited
+    /// The amount debited from the payer but not yet credited to a shop, in paise. It is deposited
     /// to its owner, who must have been imported, and owed to the shop.
     pub reported_minor: Option<u64>,
 }
