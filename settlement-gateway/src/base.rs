@@ -5,6 +5,7 @@ pub(crate) mod alias_handle;
 pub(crate) mod bounds;
 pub(crate) mod breaker;
 pub mod clock;
+pub mod decimal;
 pub(crate) mod delegate_mark;
 pub(crate) mod drain;
 pub mod format;

@@ -141,7 +141,7 @@ fn report(
     text += match (is_reconciled, dry_run, args.dry_run) {
         (false, ..) => "The totals differ: run the command again, and compare the accounts.\n",
         (_, true, true) => "The totals agree. This was a dry run: nothing was changed.\n",
-        (_, true, false) => "Nothing was changed: correct the bad rows, or add --skip-bad-rows.\n",
+        (_, true, false) => "No user was imported: correct the bad rows, or add --skip-bad-rows.\n",
         (_, false, _) => "The totals agree with the bank's journal.\n",
     };
     let sums = |(users, minor): (usize, u64)| json!({ "users": users, "balance_minor": minor });

@@ -3,12 +3,10 @@
 
 use crate::command_line::{self, Process, command, connect};
 use crate::events::{all, text};
-use crate::gateway::open;
-use hundi_transports::conformance::PATIENCE;
+use crate::gateway::{open, wait_for};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
 
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/deploy/to-broker.py");
 const CLIENTS: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/../tools/broker-clients");
@@ -53,17 +51,6 @@ fn free_ports<const N: usize>() -> [String; N] {
     std::array::from_fn(|_| command_line::unused().replace("127.0.0.1:", ""))
 }
 
-fn until<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
-    let begun = Instant::now();
-    loop {
-        if let Some(found) = look() {
-            return found;
-        }
-        assert!(begun.elapsed() < PATIENCE, "never: {what}");
-        std::thread::sleep(Duration::from_millis(200));
-    }
-}
-
 fn nothing_is_lost(scratch: &Path, url: &str, client: &str, start: impl Fn() -> Server) {
     let ask = || {
         let said = Command::new("python3")
@@ -76,7 +63,7 @@ fn nothing_is_lost(scratch: &Path, url: &str, client: &str, start: impl Fn() -> 
     // One that finds its port or its name not yet given up ends, and is started again.
     let ready = || {
         let mut server = start();
-        until("the broker answers", || {
+        wait_for("the broker answers", || {
             if server.0.0.try_wait().unwrap().is_some() {
                 server = start();
             }
@@ -102,7 +89,7 @@ fn nothing_is_lost(scratch: &Path, url: &str, client: &str, start: impl Fn() -> 
     let has_all = || {
         let events = all(&bank, "0", 1_000);
         let last = sequence(text(&events[events.len() - 1]["cursor"]));
-        until("all is handed on", || {
+        wait_for("all is handed on", || {
             std::fs::read_to_string(&cursor).ok().filter(|it| sequence(it) >= last)
         });
         events
@@ -116,7 +103,7 @@ fn nothing_is_lost(scratch: &Path, url: &str, client: &str, start: impl Fn() -> 
     let _server = ready();
     let events = has_all();
     let mut got = Vec::new();
-    for line in until("the broker is read", ask).lines() {
+    for line in wait_for("the broker is read", ask).lines() {
         let event: serde_json::Value = serde_json::from_str(line).unwrap();
         if !got.contains(&event) {
             got.push(event);

@@ -4,13 +4,12 @@
 use crate::client::Api;
 use crate::command_line::{Process, connect, json, unused};
 use crate::deploy::docs;
-use hundi_transports::conformance::PATIENCE;
+use crate::gateway::wait_for;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
 
 /// The labels that Prometheus adds to every series.
 const TARGET_LABELS: [&str; 2] = ["job", "instance"];
@@ -42,17 +41,6 @@ fn queries() -> Vec<Query> {
     queries
 }
 
-fn until<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
-    let begun = Instant::now();
-    loop {
-        if let Some(found) = look() {
-            return found;
-        }
-        assert!(begun.elapsed() < PATIENCE, "never: {what}");
-        std::thread::sleep(Duration::from_millis(100));
-    }
-}
-
 /// Starts a sandbox in `temporary` that has series of every metric. Returns it with its data directory.
 fn sandbox(temporary: &Path) -> (Process, PathBuf) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_hundi-gateway"));
@@ -66,7 +54,7 @@ fn sandbox(temporary: &Path) -> (Process, PathBuf) {
     json(&dir, &["operate", "provision", "100", "--currency", "INR"]);
     // Background jobs fill these in.
     let (api, late) = (connect(&dir), ["hundi_gateway_rail_down", "hundi_gateway_disk_free_bytes"]);
-    until("the first readings", || {
+    wait_for("the first readings", || {
         let scrape = scrape(&api);
         late.iter().all(|it| scrape.contains_key(*it)).then_some(())
     });
@@ -191,7 +179,7 @@ fn prometheus_loads_the_alerts_and_answers_every_query() {
         let answer: Value = serde_json::from_str(&body).unwrap();
         Ok(answer["data"]["result"].as_array().unwrap().clone())
     };
-    until("two scrapes", || {
+    wait_for("two scrapes", || {
         assert!(prometheus.0.try_wait().unwrap().is_none(), "Prometheus has exited");
         series("rate(hundi_gateway_commit_seconds_count[15m])").ok().filter(|it| !it.is_empty())
     });

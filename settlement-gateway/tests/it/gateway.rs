@@ -304,6 +304,18 @@ pub fn until(api: &Api, path: &str, holds: impl Fn(&Value) -> bool) -> Value {
     }
 }
 
+/// Polls until `look` finds something.
+pub fn wait_for<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
+    let begun = Instant::now();
+    loop {
+        if let Some(found) = look() {
+            return found;
+        }
+        assert!(begun.elapsed() < PATIENCE, "timed out waiting for: {what}");
+        std::thread::sleep(Duration::from_millis(200));
+    }
+}
+
 /// Repeats a request until it is rate limited, and checks that no more pass than the limit and its
 /// refill allow. Returns the statuses of those that passed.
 pub fn exhaust(per_minute: u64, mut request: impl FnMut(u64) -> (u16, Value)) -> Vec<u16> {

@@ -1,13 +1,13 @@
 //! Reads payapp's database, in SQLite or PostgreSQL, and names the rows that cannot be imported.
 
 use anyhow::{Context, anyhow};
+use hundi_gateway::base::decimal::{self, Rounded};
 use hundi_gateway::dto::imports::{
     ImportOutcome, ImportStatus, ImportedNonce, ImportedToken, ImportedUser,
 };
 use hundi_gateway::storage::journal::postgres::Address;
 use hundi_gateway::storage::journal::postgres::foreign::{TextRows, read_snapshot};
 use hundi_journal::account::CustomerId;
-use hundi_ledger::money::Amount;
 use hundi_node::command_line::Failure;
 use hundi_node::pasted::{self, quoted};
 use jiff::civil::DateTime;
@@ -152,7 +152,7 @@ impl Row {
     }
 
     fn paise(&self, column: &str) -> Result<u64, String> {
-        self.parse(column, to_paise).map(|(minor, _)| minor)
+        self.parse(column, to_paise).map(|it| it.minor)
     }
 
     fn time(&self, column: &str) -> Result<u64, String> {
@@ -171,13 +171,8 @@ impl Row {
     }
 }
 
-/// Rounds a floating-point amount to paise. Also returns whether it had a real fraction of a paisa,
-/// beyond the noise of floating-point sums.
-fn to_paise(text: &str) -> Option<(u64, bool)> {
-    let micros = format!("{:.6}", text.parse::<f64>().ok()?).replace('.', "");
-    let micros = u128::try_from(micros.parse::<i128>().ok()?).ok()?;
-    let minor = Amount::new(((micros + 5_000) / 10_000).try_into().ok()?).ok()?.minor();
-    Some((minor, micros % 10_000 != 0))
+fn to_paise(text: &str) -> Option<Rounded> {
+    decimal::rounded(text, 2)
 }
 
 fn user(row: &Row) -> Result<ImportedUser, String> {
@@ -230,9 +225,9 @@ impl Source {
             });
             match read {
                 Ok(mut user) => {
-                    if to_paise(row.text("balance")).is_some_and(|(_, is_rounded)| is_rounded) {
-                        let exact = row.text("balance").parse::<f64>().unwrap_or_default();
-                        let detail = format!("the balance {exact:.4} is rounded to paise");
+                    let balance = row.text("balance");
+                    if to_paise(balance).is_some_and(|it| it.had_fraction) {
+                        let detail = format!("the balance {balance} is rounded to paise");
                         self.warnings.push(Note::new(&name, detail));
                     }
                     let digits = |it: &String| it.replace(|it: char| !it.is_ascii_digit(), "");
@@ -326,25 +321,4 @@ pub(super) fn read(database: &str) -> Result<Source, Failure> {
     source.add_tokens(tokens, &mut transactions);
     source.add_transactions(transactions);
     Ok(source)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn floating_point_noise_is_rounded_silently() {
-        for (text, paise) in [
-            ("9984.999999999998", Some((998_500, false))),
-            ("-1.1e-13", Some((0, false))),
-            ("0.30000000000000004", Some((30, false))),
-            ("1.0e+04", Some((1_000_000, false))),
-            ("10.005", Some((1_001, true))),
-        ] {
-            assert_eq!(to_paise(text), paise, "{text}");
-        }
-        for text in ["-0.01", "NaN", "Inf", "1e300", "", "ten"] {
-            assert_eq!(to_paise(text), None, "{text}");
-        }
-    }
 }

@@ -3,8 +3,9 @@
 //! Decimal amounts are parsed exactly, without floating point. A `NaN` or an unpaired surrogate in
 //! one value does not invalidate the rest of the request.
 
+use crate::base::decimal;
 use data_encoding::{BASE64, HEXLOWER, HEXLOWER_PERMISSIVE};
-use hundi_ledger::money::{Amount, Currency};
+use hundi_ledger::money::Currency;
 use hundi_node::money::{decimals, show_number};
 use jiff::Timestamp;
 use serde_json::Value;
@@ -80,21 +81,7 @@ pub(super) fn plain(value: Value) -> Value {
 
 /// Converts a decimal literal to minor units. Returns `None` unless it is an exact, valid amount.
 pub(super) fn minor(number: &str, currency: Currency) -> Option<u64> {
-    let (digits, power) = number.split_once(['e', 'E']).unwrap_or((number, "0"));
-    let (whole, fraction) = digits.split_once('.').unwrap_or((digits, ""));
-    let all = format!("{whole}{fraction}");
-    if whole.is_empty() || !all.bytes().all(|it| it.is_ascii_digit()) {
-        return None;
-    }
-    let (power, counted) = (i64::from(power.parse::<i32>().ok()?), all.trim_end_matches('0'));
-    if counted.is_empty() {
-        return Some(0);
-    }
-    let zeros = power + i64::from(decimals(currency)) + i64::try_from(whole.len()).ok()?
-        - i64::try_from(counted.len()).ok()?;
-    let minor =
-        counted.parse::<u64>().ok()?.checked_mul(10_u64.checked_pow(zeros.try_into().ok()?)?)?;
-    Amount::new(minor).ok().map(Amount::minor)
+    decimal::exact(number, decimals(currency))
 }
 
 /// Converts minor units to a JSON number in major units. Amounts have at most 15 digits, so they
@@ -149,6 +136,7 @@ pub(super) fn canonical(object: &Value) -> String {
 mod tests {
     use super::*;
     use ed25519_dalek::{Signer, SigningKey};
+    use hundi_ledger::money::Amount;
     use hundi_people::rupees;
     use serde_json::json;
 

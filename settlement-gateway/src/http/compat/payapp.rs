@@ -11,6 +11,7 @@ use super::errors::capitalise;
 use super::fastapi::{self, ApiError};
 use super::fields::{Fields, Type};
 use super::json::{bytes, canonical, id, major, time, uuid};
+use crate::base::decimal;
 use crate::dto::payments::Payment;
 use crate::dto::risk::Risk;
 use crate::http::compat;
@@ -37,7 +38,7 @@ use hundi_api::counter::PaymentReviewState;
 use hundi_journal::account::CustomerId;
 use hundi_ledger::money::Currency;
 use hundi_node::api::guard;
-use hundi_node::money::parse_currency;
+use hundi_node::money::{decimals, parse_currency};
 use hundi_risk::card::Score;
 use risk_report::{Feature, contribution, explanation, features, level, trust};
 use serde::Deserialize;
@@ -592,12 +593,9 @@ fn bad_amount() -> Problem {
 /// Reads an offline payment's amount. The app allows any decimals, and the goods have changed
 /// hands, so it is rounded.
 fn amount_of(item: &Fields, currency: Currency) -> Result<u64, Problem> {
-    let rounded = |written: &str| {
-        let exact = written.parse::<f64>().ok().filter(|it| *it >= 0.01)?;
-        compat::json::minor(&format!("{exact:.2}"), currency)
-    };
     compat::json::number(&item.0["amount"])
-        .and_then(|it| compat::json::minor(it, currency).or_else(|| rounded(it)))
+        .and_then(|it| decimal::rounded(it, decimals(currency)))
+        .map(|it| it.minor)
         .filter(|it| *it > 0)
         .ok_or_else(bad_amount)
 }

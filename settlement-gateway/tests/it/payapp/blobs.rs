@@ -76,7 +76,7 @@ async fn a_bad_item_spoils_no_other() {
         let of = |name, value: Value| with(&asha.blob(&shop, 1.0), name, value).to_string();
         let sum = |written| of("amount", "SUM".into()).replace("\"SUM\"", written);
         let bad =
-            ["NaN", "-Infinity", "-1000", "0", "0.005", "1e400", "\"5\"", "null", "true", "[1]"]
+            ["NaN", "-Infinity", "-1000", "0", "0.004", "1e400", "\"5\"", "null", "true", "[1]"]
                 .map(sum);
         let others = [
             "\"text\"".to_owned(),
