@@ -1,7 +1,7 @@
 //! What a phone does with its account at the bank: it opens the counter by its own key, and pays from the balance what is above its
 //! limit.
 
-use crate::phones::{ask, keep};
+use crate::phones::{ask, edit_page_file, keep};
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::counter::{Counter, PHONE};
 use hundi_testnet::harness::road::Road;
@@ -198,10 +198,7 @@ fn bank_whose_phones(script: &str) -> (Counter, TempDir) {
     let mut bank = Counter::open().unwrap();
     let page = tempfile::tempdir().unwrap();
     copy_dir(&paths::page().unwrap(), page.path()).unwrap();
-    let worker = page.path().join("worker.js");
-    let code = std::fs::read_to_string(&worker).unwrap();
-    std::fs::write(&worker, format!("{code}\n{script}")).unwrap();
-    std::fs::remove_file(worker.with_added_extension("gz")).unwrap();
+    edit_page_file(&page.path().join("worker.js"), |code| format!("{code}\n{script}"));
     bank.serve(page.path()).unwrap();
     (bank, page)
 }

@@ -647,3 +647,11 @@ fn a_long_name_and_a_full_day_fit_on_a_small_phone() {
     keep(&asha, "long-detail-dark");
     assert_eq!(asha.run(wide).unwrap(), 0);
 }
+
+/// Edits a file in a copy of the page, and removes its compressed forms, which would be served instead.
+pub(crate) fn edit_page_file(file: &Path, edit: impl FnOnce(String) -> String) {
+    std::fs::write(file, edit(std::fs::read_to_string(file).unwrap())).unwrap();
+    for suffix in ["gz", "br"] {
+        drop(std::fs::remove_file(file.with_added_extension(suffix)));
+    }
+}

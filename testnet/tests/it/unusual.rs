@@ -1,6 +1,6 @@
 //! Phones that are pages, on unusual days: the other one is a terminal, somebody has copied a phone, the memory is full.
 
-use crate::phones::{ask, copied, keep, paste, pay};
+use crate::phones::{ask, copied, edit_page_file, keep, paste, pay};
 use crate::until;
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::counter::{Counter, PHONE};
@@ -265,10 +265,7 @@ fn a_clock_that_is_wrong_is_allowed_for() {
     // What a page knows of the time it has from here.
     let ahead = "const right = Date.now; Date.now = () => right() + 20 * 60_000;\n";
     for name in ["worker.js", "app.js"] {
-        let file = page.path().join(name);
-        let code = std::fs::read_to_string(&file).unwrap();
-        std::fs::write(&file, format!("{code}\n{ahead}")).unwrap();
-        std::fs::remove_file(file.with_added_extension("gz")).unwrap();
+        edit_page_file(&page.path().join(name), |code| format!("{code}\n{ahead}"));
     }
     bank.serve(page.path()).unwrap();
     let driver = Driver::start().unwrap();

@@ -2,7 +2,7 @@
 //!
 //! No test loads a page while one keeper hands over to the next: under a driver, Chromium may never finish such a load.
 
-use super::keeps_page;
+use super::{edit_page_file, keeps_page};
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::counter::Counter;
 use hundi_testnet::town::paths;
@@ -20,12 +20,7 @@ fn fetch_next(bank: &mut Counter, phone: &Window<'_>) {
     keeps_page(phone);
     let page = bank.dir().join("next");
     copy_dir(&paths::page().unwrap(), &page).unwrap();
-    let words = page.join("words/en.json");
-    let newer = std::fs::read_to_string(&words).unwrap().replace("Pay somebody", "Pay someone");
-    std::fs::write(&words, newer).unwrap();
-    for suffix in ["gz", "br"] {
-        drop(std::fs::remove_file(words.with_added_extension(suffix)));
-    }
+    edit_page_file(&page.join("words/en.json"), |it| it.replace("Pay somebody", "Pay someone"));
     bank.serve(&page).unwrap();
     let found = "return navigator.serviceWorker.getRegistration().then((it) => it.update()).then(() => true, () => false)";
     phone.until(|| Ok(phone.run(found)? == true), "the page's next version").unwrap();
