@@ -1,6 +1,6 @@
 // Typing a sum, with a thumb or on a keyboard.
 
-import { html, useEffect, useRef } from "/page/vendor/preact.js";
+import { html, useLayoutEffect, useRef } from "/page/vendor/preact.js";
 import { Icon } from "/page/parts.js";
 import { decimals, say } from "/page/words.js";
 
@@ -18,7 +18,8 @@ export function typed(before, key, currency) {
 export function useKeyboard(press) {
   const latest = useRef();
   latest.current = press;
-  useEffect(() => {
+  // Before the first paint, so that no key is lost once the keypad is visible.
+  useLayoutEffect(() => {
     const type = ({ key, target, ctrlKey, altKey, metaKey }) => {
       if (target.tagName === "INPUT" || ctrlKey || altKey || metaKey) return;
       if (/^[\d.,]$/.test(key)) latest.current(key);
