@@ -82,7 +82,7 @@ pub(super) fn execute(client: &Client, args: &ImportArgs) -> Result<Report, Fail
         source.apply(&outcome, false);
     }
     let tokens = send(client, &source.tokens, |tokens| ImportBatch { tokens, ..base(dry_run) })?;
-    if source.skipped_users.0 > 0 {
+    if source.skipped_users.0 > source.changed_users.len() {
         let detail = "until they are imported, payments from or to them are rejected for good";
         source.warnings.push(Note::new("users in bad rows", detail));
     }

@@ -112,6 +112,9 @@ pub struct UserOutcome {
     pub status: ImportStatus,
     /// The opening balance in the journal, in paise.
     pub booked_minor: u64,
+    /// Whether the user is rejected because their balance has changed since an earlier import.
+    #[serde(default)]
+    pub balance_changed: bool,
     /// The cause of a rejection, or a warning.
     pub detail: Option<String>,
 }

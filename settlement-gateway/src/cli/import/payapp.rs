@@ -59,6 +59,8 @@ pub(super) struct Source {
     /// An unreadable balance counts as zero in these totals.
     pub(super) all_users: Total,
     pub(super) skipped_users: Total,
+    /// The skipped users whom an earlier import has brought.
+    pub(super) changed_users: BTreeSet<String>,
 }
 
 fn user_row(id: &str, email: &str) -> String {
@@ -66,7 +68,9 @@ fn user_row(id: &str, email: &str) -> String {
 }
 
 impl Source {
-    /// Moves the users whom the gateway has rejected to the bad rows, and drops their tokens.
+    /// Moves the users whom the gateway has rejected to the bad rows, and drops the tokens of those
+    /// who have no account. The others' spent tokens are part of their change in balance, and must
+    /// be deposited before shops collect them.
     pub(super) fn apply(&mut self, outcome: &ImportOutcome, with_warnings: bool) {
         for (user, result) in std::mem::take(&mut self.users).into_iter().zip(&outcome.users) {
             let row = user_row(&user.user, &user.email);
@@ -74,12 +78,14 @@ impl Source {
             if result.status == ImportStatus::Rejected {
                 self.skipped_users = add(self.skipped_users, (1, user.balance_minor));
                 self.bad.extend(note);
+                self.changed_users.extend(result.balance_changed.then_some(user.user));
             } else {
                 self.warnings.extend(note.filter(|_| with_warnings));
                 self.users.push(user);
             }
         }
-        let good = BTreeSet::from_iter(self.users.iter().map(|it| &it.user));
+        let good =
+            BTreeSet::from_iter(self.users.iter().map(|it| &it.user).chain(&self.changed_users));
         self.tokens.retain(|it| good.contains(&it.user));
     }
 }

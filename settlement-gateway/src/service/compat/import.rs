@@ -36,6 +36,7 @@ const PATH: &str = "/v1/imports/payapp";
 /// The users of a batch are imported concurrently, so that they share commits.
 const CONCURRENT_USERS: usize = 16;
 const TIER_MAX: u8 = 3;
+const BALANCE_CHANGED: &str = "balance-changed";
 
 /// Payments that the old server has made, keyed by payer and nonce.
 const NONCES: Collection<UsedNonce> = Collection::of("imported nonce");
@@ -194,12 +195,14 @@ async fn user_outcome(
     user: ImportedUser,
     dry_run: bool,
 ) -> Result<UserOutcome, Problem> {
-    let (status, booked_minor, detail) = match import_user(app, &user, dry_run).await {
+    let outcome = import_user(app, &user, dry_run).await;
+    let balance_changed = outcome.as_ref().is_err_and(|it| it.has_code(BALANCE_CHANGED));
+    let (status, booked_minor, detail) = match outcome {
         Ok(outcome) => outcome,
         Err(problem) if problem.is_retryable() => return Err(problem),
         Err(refused) => (ImportStatus::Rejected, 0, Some(refused.to_dto().detail)),
     };
-    Ok(UserOutcome { user: user.user, status, booked_minor, detail })
+    Ok(UserOutcome { user: user.user, status, booked_minor, balance_changed, detail })
 }
 
 /// The bank's data under a user's ID and contact details.
@@ -252,8 +255,10 @@ async fn import_user(
             let [was, is] = [minor, user.balance_minor].map(|it| show(it, currency));
             return Err(Problem::conflict(format!(
                 "{was} was imported before, but the balance is now {is}: import with \
-                 --skip-bad-rows, which records the new nonces, then book the difference by hand"
-            )));
+                 --skip-bad-rows, which records the new nonces, then book the difference by hand, \
+                 once. Later imports repeat this message"
+            ))
+            .with_code(BALANCE_CHANGED));
         }
         Some(minor) if found.is_complete => return Ok((ImportStatus::Existing, minor, None)),
         _ if found.is_email_taken => {

@@ -196,3 +196,40 @@ async fn users_keep_their_ids_passwords_money_and_sessions() {
     assert!(!staff.read("/v1/change-requests").to_string().contains("$2b$"));
     audited(&staff);
 }
+
+#[test]
+fn a_token_that_is_synced_between_two_imports_is_charged_once() {
+    let (parent, address) = (tempfile::tempdir().unwrap(), unused());
+    let (dir, source) = (parent.path().join("bank"), parent.path().join("offline_pay.db"));
+    let (old, source) = (rusqlite::Connection::open(&source).unwrap(), source.to_str().unwrap());
+    old.execute_batch(&database()).unwrap();
+    old.execute_batch("DELETE FROM users WHERE full_name IN ('Debt', 'Plain')").unwrap();
+    init(&dir);
+    let _process =
+        Process::start_with(&dir, &[], &[("HUNDI_GATEWAY_COMPAT", &format!("payapp={address}"))]);
+    let staff = connect(&dir);
+    assert_eq!(import(&dir, source, &[]).0, 0);
+    let before = balance(&staff, ALICE);
+
+    old.execute_batch(&format!(
+        "UPDATE offline_tokens SET status = 'CONSUMED' WHERE token_id = '{LATE}';
+         UPDATE users SET balance = balance - 40 WHERE id = '{ALICE}';
+         INSERT INTO transactions VALUES ('t5', '{ALICE}', NULL, 40, 'SETTLED', '{LATE}');"
+    ))
+    .unwrap();
+    let (_, report) = import(&dir, source, &["--skip-bad-rows"]);
+    assert!(report["bad_rows"].to_string().contains("now 9945.00 INR"), "{report}");
+    assert!(!report["warnings"].to_string().contains("rejected for good"), "{report}");
+    assert_eq!(report["uncollected_minor"], 6_200);
+    let difference = json!({ "kind": "withdraw", "account": ALICE, "amount_minor": 4_000, "reference": new().replace('-', "") });
+    staff.ok("/v1/operations", &difference);
+    let shop = App::at(&format!("http://{address}")).login("shop@demo.com", "password123");
+    let item = json!({
+        "token_id": LATE, "sender_id": ALICE, "receiver_id": SHOP, "amount": 40, "nonce": LATE,
+        "signature": "ab12", "device_timestamp": "2026-12-26T18:30:00",
+    });
+    let synced = shop.post("/api/sync/transactions", &json!({ "transactions": [item] }));
+    assert_eq!(synced["results"][0]["status"], "settled");
+    assert_eq!([ALICE, SHOP].map(|it| balance(&staff, it)), [before - 4_000, 5_510]);
+    audited(&staff);
+}
