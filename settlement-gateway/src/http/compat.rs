@@ -10,6 +10,7 @@ mod fastapi;
 mod fields;
 mod json;
 mod payapp;
+mod retries;
 mod switch;
 mod vendor;
 mod wallet;
@@ -29,11 +30,13 @@ use tower::ServiceExt;
 /// Builds the router that emulates a legacy system's API, with the same body limit, shutdown
 /// handling and metrics as the native customer API.
 pub(crate) fn router(system: CompatApi, app: &Arc<Service>) -> Router {
+    // payapp's requests have nonces of their own.
+    let retries = middleware::from_fn_with_state(Arc::clone(app), retries::serve);
     let (routes, render_error): (_, errors::Render) = match system {
         CompatApi::Payapp => (payapp::routes(), fastapi::render_error),
-        CompatApi::Switch => (switch::routes(), switch::render_error),
-        CompatApi::Wallet => (wallet::routes(), wallet::render_error),
-        CompatApi::Vendor => (vendor::routes(), vendor::render_error),
+        CompatApi::Switch => (switch::routes().layer(retries), switch::render_error),
+        CompatApi::Wallet => (wallet::routes().layer(retries), wallet::render_error),
+        CompatApi::Vendor => (vendor::routes().layer(retries), vendor::render_error),
     };
     let routes = routes
         .layer(middleware::from_fn_with_state(Arc::clone(&app.monitor), reject_if_store_stalled))

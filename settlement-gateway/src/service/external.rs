@@ -97,6 +97,11 @@ pub(crate) async fn find(app: &Service, id: [u8; 16]) -> Result<Option<ExternalP
     Ok(Some(render(state, details, false)))
 }
 
+/// Returns the ID of the quote that a payment has executed.
+pub(crate) async fn executed_quote(app: &Service, id: [u8; 16]) -> Result<Option<String>, Problem> {
+    Ok(driver::load(app, id).await?.map(|it| PaymentId(it.quote).to_string()))
+}
+
 async fn find_for<By: Caller>(app: &Service, by: &By, id: &str) -> Result<State, Problem> {
     let found = driver::load(app, parse::<PaymentId>(id, "payment")?.0).await?;
     let may_read = |it: &State| {

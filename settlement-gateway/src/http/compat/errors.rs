@@ -67,9 +67,11 @@ async fn convert(response: Response, render: Render) -> Response {
     let body = to_bytes(body, ERROR_BYTES_MAX).await.unwrap_or_default();
     let problem: Value = serde_json::from_slice(&body).unwrap_or_default();
     let detail = problem["detail"].as_str().or(head.status.canonical_reason()).unwrap_or_default();
+    let code = problem["code"].as_str().unwrap_or_default().to_owned();
     let mut response = render(Error {
-        status: head.status,
-        code: problem["code"].as_str().unwrap_or_default().to_owned(),
+        // Legacy clients take any 4xx status as final.
+        status: if code == "in-progress" { StatusCode::SERVICE_UNAVAILABLE } else { head.status },
+        code,
         detail: capitalise(detail),
         params: problem["params"].clone(),
     });

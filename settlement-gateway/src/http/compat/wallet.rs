@@ -88,6 +88,10 @@ pub(super) fn render_error(Error { status, code, detail, params }: Error) -> Res
         (_, 403 | 409) => (StatusCode::FORBIDDEN, "WalletError: "),
         _ => (status, ""),
     };
+    let detail = match &*code {
+        "paused" => "The wallet is paused: activate it, or ask your bank".to_owned(),
+        _ => detail,
+    };
     // Clients expect a list in a 422.
     let detail = match status {
         StatusCode::UNPROCESSABLE_ENTITY => {
@@ -223,7 +227,10 @@ async fn fund(client: Client, headers: HeaderMap, Input(body): Input) -> Reply {
     let deposit = pay(&client, &body, quote).await?;
     check_not_failed(&deposit, "payment-failed")?;
     let link = deposit.checkout_url.as_ref().ok_or_else(|| {
-        let detail = "this deposit has no open checkout: check the balance before you try again";
+        if deposit.status == Status::Pending {
+            return Problem::unavailable("the checkout is being opened: retry with the same key");
+        }
+        let detail = "this deposit has no open checkout: check the balance, then use a new key";
         Problem::conflict(detail).with_code("payment-failed")
     })?;
     let message = "Pay at the link to fund the wallet.";

@@ -79,7 +79,21 @@ impl Client {
 
     /// Identifies the request by its `Idempotency-Key`, path and `input`, if it has a key.
     pub(super) fn keyed(&self, input: &Value) -> Result<Option<KeyedRequest>, Problem> {
-        let caller = self.customer().map_or("bank", |me| customer_scope(me));
+        self.keyed_for(self.customer().map_or("bank", |me| customer_scope(me)), input)
+    }
+
+    /// Like [`Self::keyed`], for storing the whole response. API keys differ in their scopes, so
+    /// they do not share responses.
+    pub(crate) fn response_key(&self, input: &Value) -> Result<Option<KeyedRequest>, Problem> {
+        let (caller, account) = match &self.identity {
+            Identity::Bank(key) => (key.as_ref().map_or("", |it| &it.id), None),
+            Identity::Customer(me) => (customer_scope(me), me.accounts.first().map(|it| it.0.0)),
+        };
+        let keyed = self.keyed_for(&format!("response to {caller}"), input)?;
+        Ok(keyed.map(|it| KeyedRequest { account, is_repeatable: true, ..it }))
+    }
+
+    fn keyed_for(&self, caller: &str, input: &Value) -> Result<Option<KeyedRequest>, Problem> {
         let keyed = |(path, key): &(String, Vec<u8>)| {
             KeyedRequest::new(caller, path, key, input.to_string().as_bytes())
         };

@@ -56,7 +56,7 @@ pub(crate) async fn post<T: DeserializeOwned>(
     decode(&run(call, path, Some(body)).await?)
 }
 
-/// Gets a quote and executes it as the external payment `id`, unless that exists. Legacy clients
+/// Gets a quote and executes it as the external payment `id`, at most once. Legacy clients
 /// have no step in which to confirm a price.
 pub(crate) async fn pay_quote(
     app: &Arc<Service>,
@@ -64,11 +64,13 @@ pub(crate) async fn pay_quote(
     id: [u8; 16],
     quote: impl Future<Output = Result<Value, Problem>>,
 ) -> Result<ExternalPayment, Problem> {
-    let mut refusal = None;
-    if external::find(app, id).await?.is_none() {
-        let body = serde_json::json!({ "quote": quote.await?["id"] });
-        refusal = run(call(app, me, Some(id)), "/v1/external-payments", Some(body)).await.err();
-    }
+    // Repeating a payment with its own quote pays nothing, but gets a deposit its missing link.
+    let quote = match external::executed_quote(app, id).await? {
+        Some(executed) => executed.into(),
+        None => quote.await?["id"].take(),
+    };
+    let body = serde_json::json!({ "quote": quote });
+    let refusal = run(call(app, me, Some(id)), "/v1/external-payments", Some(body)).await.err();
     // A concurrent retry may have made the payment with its own quote.
     let missing = || refusal.unwrap_or_else(|| Problem::internal("a recorded payment is missing"));
     external::find(app, id).await?.ok_or_else(missing)

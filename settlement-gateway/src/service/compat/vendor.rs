@@ -359,10 +359,13 @@ pub(crate) async fn pay_offline(
     let (app, text) = (&client.app, code.trim().to_ascii_uppercase());
     let me = act_for(client, user, &[ApiScope::PayOut]).await?;
     let (store, reference) = (approved_store(app, vendor).await?, code_reference(user, &text));
+    let is_retry = async || {
+        let code = app.with_db(move |db| CODES.get(db, &reference)).await;
+        code.map(|code| code.is_some_and(|it| it.claimed_by == Some(request)))
+    };
     if lookup::find_posted(app, reference).await?.is_some() {
         let paid = lookup::read(app, PaymentId(reference)).await?;
-        let code = app.with_db(move |db| CODES.get(db, &reference)).await?;
-        if code.is_some_and(|it| it.claimed_by == Some(request)) {
+        if is_retry().await? {
             return Ok(paid);
         }
         // Success would let a second sale of the same price go unpaid.
@@ -373,12 +376,13 @@ pub(crate) async fn pay_offline(
         let [from, to] = claims.map(|claimed_by| Code { text: text.clone(), claimed_by });
         app.with_db(move |db| CODES.replace(db, &reference, &from, &to)).await
     };
-    if !replace([None, Some(request)]).await? {
+    // A retry resumes the claim of an attempt that has crashed or is still running.
+    if !replace([None, Some(request)]).await? && !is_retry().await? {
         return Err(Problem::conflict("Invalid code. Transaction failed."));
     }
     let ends = [offline_account(user), store];
     let paid = pay_from(client, &me, reference, ends, (minor, Some(place))).await;
-    if paid.is_err() {
+    if paid.is_err() && lookup::find_posted(app, reference).await?.is_none() {
         replace([Some(request), None]).await?;
     }
     paid

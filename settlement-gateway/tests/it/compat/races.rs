@@ -2,6 +2,7 @@
 
 use super::{ALL_SCOPES, Legacy, Reply, api_key, switch, vendor};
 use crate::client::Api;
+use crate::events::text;
 use crate::gateway::{Running, audited, balance, init, place};
 use hundi_gateway::config::BackOffice;
 use hundi_gateway::storage::journal::JournalLocation;
@@ -50,6 +51,19 @@ async fn one_of_two_sales_gets_an_offline_code() {
         let user = vendor::onboard(&both[0]);
         for code in vendor::codes(&both[0], &user) {
             assert_eq!(race(&both, |at, _| vendor::pay(at, &user, &code, 10, 12.97)), [200, 400]);
+        }
+        assert_eq!(vendor::balances(&both[1], &user), [800.0, 150.0]);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_retry_that_overlaps_its_offline_payment_succeeds_too() {
+    at_two_gateways("vendor", |_, both| {
+        let user = vendor::onboard(&both[0]);
+        for code in vendor::codes(&both[0], &user) {
+            let keyed = both.each_ref().map(|it| it.with("idempotency-key", text(&code)));
+            assert_eq!(race(&keyed, |at, _| vendor::pay(at, &user, &code, 10, 12.97)), [200, 200]);
         }
         assert_eq!(vendor::balances(&both[1], &user), [800.0, 150.0]);
     })

@@ -168,3 +168,28 @@ fn a_code_pays_once_across_restores_and_a_rejected_payment_returns_to_its_balanc
     assert!(codes(&vendor, &user).iter().filter(|it| !first.contains(it)).count() == 5);
     audited(&site.staff());
 }
+
+#[test]
+fn a_retry_gets_the_first_response_and_other_input_under_its_key_is_refused() {
+    let (site, anonymous) = start("vendor", "");
+    let vendor = anonymous.bearer(&api_key(&site.staff(), ALL_SCOPES));
+    let (user, keyed) = (onboard(&vendor), vendor.with("idempotency-key", "k"));
+    assert_eq!(register(&keyed, "ravi"), register(&keyed, "ravi"));
+
+    pay(&keyed, &user, &Value::Null, 801, NEAR).says(400, "Insufficient balance");
+    pay(&keyed, &user, &Value::Null, 10, NEAR).says(200, "Payment successful.");
+    pay(&keyed, &user, &Value::Null, 10, NEAR + 0.000_1).says(400, "already used with another");
+    let reader = keyed.bearer(&api_key(&site.staff(), &["read"]));
+    pay(&reader, &user, &Value::Null, 10, NEAR).says(403, "Access Denied");
+
+    // The last code of a batch is forgotten when the next batch is issued.
+    let batch = codes(&vendor, &user);
+    for code in &batch[1..] {
+        pay(&vendor, &user, code, 1, NEAR).is(200);
+    }
+    for _ in 0..2 {
+        pay(&keyed, &user, &batch[0], 1, NEAR).says(200, "Offline payment successful.");
+        assert!(!codes(&vendor, &user).contains(&batch[0]));
+    }
+    assert_eq!(balances(&vendor, &user), [790.0, 195.0]);
+}

@@ -143,8 +143,11 @@ fn a_withdrawal_is_held_paid_once_across_restores_and_never_shown_as_paid_early(
     };
     withdraw("a", "0690000000", 100).says(400, "BankVerificationError");
     withdraw("a", "0690000031", 489 + 1).says(403, "WalletError");
-    assert_eq!(user.act("/wallet/toggle-activity").is(200)["is_active"], false);
-    withdraw("a", "0690000031", 100).says(403, "paused");
+    for _ in 0..2 {
+        let paused = user.with("idempotency-key", "pause").act("/wallet/toggle-activity");
+        assert_eq!(paused.is(200)["is_active"], false);
+    }
+    withdraw("a", "0690000031", 100).says(403, "The wallet is paused");
     assert_eq!(user.act("/wallet/toggle-activity").is(200)["is_active"], true);
     behave(&site.providers.flutterwave, Reject, Normal);
     withdraw("b", "0690000031", 100).says(417, "TransactionError");
