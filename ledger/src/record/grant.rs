@@ -12,6 +12,9 @@ use borsh::{BorshDeserialize, BorshSerialize};
 /// than one holder: no guarantee, only payments, and an offline verdict on it is unsure.
 pub const FLAG_BEARER: u8 = 1;
 
+/// The display name in the enrolment grant of a delegate key. It must never change.
+pub const DELEGATE_MARK: &str = "delegate key";
+
 /// What may be paid under a grant, as far as a payee can check it offline.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Policy {
@@ -66,7 +69,7 @@ pub struct Grant {
     pub penalty_floor_percent: u8,
     /// Terms on payees and categories, if any.
     pub policy: Option<Policy>,
-    /// The owner's verified name, if the owner wants one shown.
+    /// The owner's verified name, in a [card](Grant::is_card) or a grant of an earlier release.
     pub display_name: Option<Text<NAME_BYTES_MAX>>,
 }
 
@@ -88,6 +91,44 @@ impl Grant {
     /// How long a half lasts that is granted for so many days.
     pub fn half_seconds(days: u8) -> u32 {
         if LONG_HALF_DAYS.contains(&days) { u32::from(days) * 24 * 3_600 - 1 } else { HALF_SECONDS }
+    }
+
+    /// Whether this is a *card*: a grant that carries only its author's verified name. A card has
+    /// always lapsed, so nodes of every release can verify it and none relays it.
+    pub fn is_card(&self) -> bool {
+        self.serial == Serial(u16::MAX) && self.claim_until == 0
+    }
+
+    /// The card of this grant's author, to be signed under `certificate` in `epoch`. A card without
+    /// a name withdraws earlier ones.
+    #[must_use]
+    pub fn card(&self, certificate: u16, epoch: u32, name: Option<Text<NAME_BYTES_MAX>>) -> Self {
+        Self {
+            certificate,
+            epoch,
+            serial: Serial(u16::MAX),
+            flags: 0,
+            limit: Amount::ZERO,
+            cap: Amount::ZERO,
+            guarantee: Amount::ZERO,
+            not_before: 0,
+            expiry: 0,
+            claim_until: 0,
+            first_sequence: 0,
+            carry_to: 0,
+            unsettled_max: 0,
+            penalty_percent: 0,
+            penalty_floor_percent: 0,
+            policy: None,
+            display_name: name,
+            ..self.clone()
+        }
+    }
+
+    /// Whether this grant reveals a customer's name. [`DELEGATE_MARK`] is not one.
+    pub fn is_named(&self) -> bool {
+        let is_mark = |name| self.serial == Serial::ENROLMENT && name == DELEGATE_MARK;
+        self.display_name.as_deref().is_some_and(|name| !is_mark(name))
     }
 
     /// Whether this is a bearer grant.
