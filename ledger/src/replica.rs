@@ -19,6 +19,7 @@
 //! Per-author summaries let a node restart without reading their items (`summary.rs`).
 
 pub mod accumulator;
+mod alerts;
 pub mod author;
 pub mod bank;
 mod cache;
@@ -42,6 +43,7 @@ use crate::record::proof::{Claim, Proof};
 use crate::record::{BankRecord, Record, Signed, Verified};
 use crate::trust::{Trust, VerifiedItem};
 use accumulator::Accumulator;
+use alerts::Alerts;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
 use author::Author;
@@ -136,6 +138,16 @@ impl Applied {
     }
 }
 
+/// How often a replica has dropped something to stay within its limits, since it was created.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Overflows {
+    /// Authors evicted at [`crate::limits::OUTSIDE_AUTHORS_MAX`].
+    pub outside_authors: u64,
+    /// Receipts dropped at [`crate::limits::CACHE_RECEIPTS_PER_SIGNER_MAX`].
+    pub receipts: u64,
+}
+
 /// The knowledge of one node.
 #[derive(Clone, Debug)]
 pub struct Replica {
@@ -156,6 +168,8 @@ pub struct Replica {
     loaded: RefCell<VecDeque<AuthorId>>,
     /// The freezes and facts "proven".
     evidence: BTreeMap<AuthorId, Evidence>,
+    alerts: Alerts,
+    overflows: Overflows,
     /// The ids of cached entries.
     cached: BTreeMap<AuthorId, Vec<Hash>>,
     receipts: BTreeMap<AuthorId, VecDeque<Hash>>,
@@ -191,6 +205,8 @@ impl Replica {
             bulletins: BTreeMap::new(),
             loaded: RefCell::default(),
             evidence: BTreeMap::new(),
+            alerts: Alerts::default(),
+            overflows: Overflows::default(),
             cached: BTreeMap::new(),
             receipts: BTreeMap::new(),
             bank_elements: BTreeMap::new(),
@@ -254,6 +270,11 @@ impl Replica {
         self.cached.values().map(Vec::len).sum::<usize>() + receipts
     }
 
+    /// How often the replica's limits were reached.
+    pub fn overflows(&self) -> Overflows {
+        self.overflows
+    }
+
     /// Whether an item lies in the cache.
     pub fn is_cached(&self, key: &Key) -> bool {
         match key {
@@ -273,7 +294,7 @@ impl Replica {
             VerifiedItem::Bulletin(record) => self.apply_bulletin(record, shelf),
             VerifiedItem::Grant(record) => {
                 let (author, item) = (record.author, Item::Grant((*record).clone()));
-                if record.claim_until < self.bank_time(author.bank) {
+                if record.is_private() || record.claim_until < self.bank_time(author.bank) {
                     return Applied::only(Status::Known);
                 }
                 let changes = self.make_room_outside(author, shelf);

@@ -6,6 +6,7 @@
 //! wrap a key for the payee that differs from the one the bank derives. The payee's receipt
 //! therefore discloses the key it used, and the key that matches the commitment is authoritative.
 
+pub mod card;
 pub mod receipt;
 pub mod shared;
 

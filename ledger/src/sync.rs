@@ -3,7 +3,9 @@
 //! The initiator sends two salted digests. If they differ, the peers take turns. Coded symbols
 //! identify the differing authors (`symbols`, `streams`), have-vectors describe what each peer
 //! holds of them (`vector`, `have`), and the missing items follow, evidence first. Range comparison
-//! is the fallback when symbols fail (`range`). Cached items are offered after the core.
+//! is the fallback when symbols fail (`range`). Cached items are offered after the core. If the
+//! peers share only part of the core (`terms`), live freezes and proofs are compared separately
+//! (`alerts`).
 //!
 //! No session state outlives a connection. After an interruption both peers keep the items
 //! received, so the next session has less to do. A session reports success only if the final
@@ -12,6 +14,7 @@
 //! This file holds session state and turn-taking. `hear` handles incoming messages and `speak`
 //! builds outgoing ones.
 
+mod alerts;
 mod field;
 mod guard;
 mod have;
@@ -26,22 +29,26 @@ mod sketch;
 mod speak;
 mod streams;
 mod symbols;
+mod terms;
 mod vector;
 mod wire;
 
 use crate::codec::DecodeError;
-use crate::id::{AuthorId, BankNumber};
+use crate::id::{AuthorId, BankNumber, Hash};
 use crate::replica::range::Range;
 use crate::replica::{Key, Replica, Shelf};
+use alerts::PendingAlerts;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
 use guard::Guard;
 use have::{QueuedItem, SentVector};
 use keys::Keys;
+use message::{FLAG_ALERTS, Message, OPEN_FORCE, PER_MESSAGE_MAX, SaltedDigests, Stream, Turn};
 pub use message::{MESSAGE_BYTES_MAX, TAG_ITEM};
-use message::{Message, OPEN_FORCE, PER_MESSAGE_MAX, SaltedDigests, Stream, Turn};
 use offer::Offers;
 use streams::{FIRST_CORE, FIRST_HEAD, Receiver, Sender};
+use terms::HeadMode;
+pub use terms::{Filter, PeerTraits, Terms};
 use thiserror::Error;
 use vector::{AuthorInventory, Want};
 
@@ -183,6 +190,10 @@ enum Work {
 pub struct Session {
     keys: Keys,
     config: Config,
+    terms: Terms,
+    /// Whether the replica or the terms restrict this side's core.
+    is_scoped: bool,
+    peer_flags: u8,
     initiator: bool,
     stage: Stage,
     turns: u32,
@@ -228,6 +239,12 @@ pub struct Session {
     head_ask: Vec<u64>,
     cache_ask: Vec<u64>,
     offers: Option<Offers>,
+    /// The authors and cached items to offer, if the driver has chosen them.
+    chosen: Option<(Vec<AuthorId>, Vec<(Key, Hash)>)>,
+    alerts: PendingAlerts,
+    /// This side has asked for part of the peer's head, or could not decode it.
+    has_head_differed: bool,
+    is_head_abandoned: bool,
 }
 
 impl Session {
@@ -239,7 +256,26 @@ impl Session {
         shelf: &dyn Shelf,
         config: Config,
     ) -> (Self, Vec<Out>) {
+        Self::open_with(initiator, handshake_hash, replica, shelf, config, Terms::default())
+    }
+
+    /// Like [`Session::open`], with a narrower scope or a filter.
+    pub fn open_with(
+        initiator: bool,
+        handshake_hash: &[u8; 32],
+        replica: &Replica,
+        shelf: &dyn Shelf,
+        config: Config,
+        terms: Terms,
+    ) -> (Self, Vec<Out>) {
         let mut session = Self {
+            is_scoped: replica.scope() != Range::ALL || terms.scope != Range::ALL,
+            terms,
+            peer_flags: 0,
+            chosen: None,
+            alerts: PendingAlerts::default(),
+            has_head_differed: false,
+            is_head_abandoned: false,
             keys: Keys::new(handshake_hash),
             others_items_left: config.others_items_max,
             initiator,
@@ -298,18 +334,19 @@ impl Session {
     }
 
     fn opening(&mut self, replica: &Replica, shelf: &dyn Shelf) -> Vec<Out> {
+        let announces = self.is_scoped || self.terms.announces || self.terms.filter.is_some();
+        let flags = if announces { self.flags() } else { 0 };
         let values = SaltedDigests {
             core: self.value(replica, self.initiator),
-            head: short(&replica.head_fingerprint(&self.keys.initiator)),
+            head: self.head_value(replica, flags),
         };
-        let scoped = replica.scope() != Range::ALL;
-        if !self.config.force && !self.config.differs && !scoped {
+        let flags = if self.config.force { flags | OPEN_FORCE } else { flags };
+        if flags == 0 && !self.config.differs && !self.is_scoped {
             return alloc::vec![Out::Send(Message::Open(values).encode())];
         }
-        let flags = if self.config.force { OPEN_FORCE } else { 0 };
         let mut outs = alloc::vec![Out::Send(Message::OpenMore(flags, values).encode())];
         if self.config.differs {
-            self.sender.begin(Stream::Core(replica.scope()), FIRST_CORE);
+            self.begin_core(self.scope(replica));
         }
         self.speak(replica, shelf, &mut outs);
         outs
@@ -317,18 +354,44 @@ impl Session {
 
     /// The range of which both sides keep the core.
     pub fn whole(&self, replica: &Replica) -> Option<Range> {
-        replica.scope().and(&self.peer_scope)
+        self.scope(replica).and(&self.peer_scope)
+    }
+
+    fn begin_core(&mut self, range: Range) {
+        // A range of 64 bits holds one author, whose difference the first symbol shows.
+        self.sender.begin(Stream::Core(range), if range.bits() == 64 { 1 } else { FIRST_CORE });
+    }
+
+    /// The value of the head in an opening with these flags.
+    fn head_value(&self, replica: &Replica, flags: u8) -> [u8; 2] {
+        short(&match flags & FLAG_ALERTS {
+            0 => replica.head_fingerprint(&self.keys.initiator),
+            _ => replica.alerts_fingerprint(&self.keys.initiator),
+        })
+    }
+
+    /// Whether both sides reconcile their whole cores, which are then compared directly.
+    fn is_comparable(&self, replica: &Replica) -> bool {
+        replica.scope() == self.peer_scope
+            && self.scope(replica) == self.peer_scope
+            && self.head_mode() != HeadMode::Alerts
     }
 
     /// The value of our core as the side named says it; of the common part where scopes differ.
+    /// With alert sync it also covers the banks and the live alerts.
     fn value<const N: usize>(&self, replica: &Replica, initiator: bool) -> [u8; N] {
         let key = if initiator { &self.keys.initiator } else { &self.keys.responder };
-        if replica.scope() == self.peer_scope {
+        if self.is_comparable(replica) {
             return short(&replica.fingerprint(key));
         }
-        let common = self.whole(replica).into_iter().flat_map(|range| replica.authors_in(range));
-        let tags = common.map(|(_, element)| self.keys.wide_tag(element));
-        let hash = blake3::keyed_hash(key, &tags.fold(0, u64::wrapping_add).to_le_bytes());
+        let common = self.whole(replica).into_iter().flat_map(|it| self.shown_in(replica, it));
+        let tags = common.map(|(.., element)| self.keys.wide_tag(element));
+        let mut hasher = blake3::Hasher::new_keyed(key);
+        hasher.update(&tags.fold(0, u64::wrapping_add).to_le_bytes());
+        if self.head_mode() == HeadMode::Alerts {
+            hasher.update(&replica.alerts_fingerprint(key));
+        }
+        let hash = hasher.finalize();
         core::array::from_fn(|at| hash.as_bytes()[at])
     }
 
@@ -364,20 +427,35 @@ impl Session {
         replica: &Replica,
         shelf: &dyn Shelf,
     ) -> Vec<Out> {
-        let comparable = replica.scope() == self.peer_scope;
-        if comparable && !force && !self.config.force && self.agrees(replica, values.core) {
+        let (mode, force) = (self.head_mode(), force || self.config.force);
+        let mut outs = Vec::new();
+        if self.peer_flags & FLAG_ALERTS != 0 && (mode == HeadMode::Alerts || self.terms.is_gateway)
+        {
+            outs.push(Out::Send(Message::Flags(self.flags()).encode()));
+        }
+        if self.is_comparable(replica) && !force && self.agrees(replica, values.core) {
             self.stage = Stage::Done;
             let equal = Message::Equal(self.value(replica, self.initiator));
-            return alloc::vec![Out::Send(equal.encode()), Out::Done { in_sync: true }];
+            outs.extend([Out::Send(equal.encode()), Out::Done { in_sync: true }]);
+            return outs;
         }
         self.stage = Stage::Running;
-        if values.head != short::<2>(&replica.head_fingerprint(&self.keys.initiator)) {
-            self.sender.begin(Stream::Head, FIRST_HEAD);
+        let differs = values.head != self.head_value(replica, self.peer_flags);
+        self.has_head_differed = differs;
+        match mode {
+            HeadMode::Alerts if differs || force => {
+                self.sender.begin(Stream::Head, FIRST_HEAD);
+                self.alerts.compare(Range::ALL);
+            }
+            HeadMode::Live if differs && self.terms.has_sent_alerts => {
+                self.banks.extend(all_banks(replica));
+            }
+            _ if differs => self.sender.begin(Stream::Head, FIRST_HEAD),
+            _ => {}
         }
         if let Some(whole) = self.whole(replica).filter(|_| !self.core_heard) {
-            self.sender.begin(Stream::Core(whole), FIRST_CORE);
+            self.begin_core(whole);
         }
-        let mut outs = Vec::new();
         self.end_of_turn(replica, shelf);
         self.speak(replica, shelf, &mut outs);
         outs
@@ -411,7 +489,9 @@ impl Session {
         if let Some(theirs) = theirs.filter(|_| self.finished) {
             self.stage = Stage::Done;
             self.offers_answered();
-            outs.push(Out::Done { in_sync: self.agrees(replica, theirs) });
+            let is_partial = self.whole(replica) != Some(Range::ALL);
+            let in_sync = self.agrees(replica, theirs) && !(is_partial && self.has_missed_alerts());
+            outs.push(Out::Done { in_sync });
         }
         Ok(outs)
     }
@@ -422,10 +502,7 @@ impl Session {
         self.ranges_from = Some(0);
         self.told.clear();
         for stream in self.receiver.give_up() {
-            match stream {
-                Stream::Core(range) => self.compare_later(range),
-                Stream::Head => self.banks.extend(all_banks(replica)),
-            }
+            self.fall_back(stream, replica);
         }
         // Vectors that wait for the peer's checkpoint are looked at again when one has come.
         for id in core::mem::take(&mut self.arrived) {
@@ -446,6 +523,18 @@ impl Session {
             }
             !proven
         });
+    }
+
+    /// Handles a stream that did not decode.
+    fn fall_back(&mut self, stream: Stream, replica: &Replica) {
+        if let Stream::Core(range) = stream {
+            return self.compare_later(range);
+        }
+        (self.has_head_differed, self.is_head_abandoned) = (true, true);
+        self.banks.extend(all_banks(replica));
+        if self.head_mode() == HeadMode::Live {
+            self.send_all_alerts(replica);
+        }
     }
 
     fn compare_later(&mut self, range: Range) {
@@ -481,6 +570,7 @@ impl Session {
             && self.sender.is_done()
             && self.receiver.is_done()
             && self.ranges.is_empty()
+            && self.alerts.is_empty()
             && self.asks.is_empty()
             && self.wants.is_empty()
             && self.banks.is_empty()

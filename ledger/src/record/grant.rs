@@ -131,6 +131,16 @@ impl Grant {
         self.display_name.as_deref().is_some_and(|name| !is_mark(name))
     }
 
+    /// Whether this grant would publish a name for ever, so that no replica holds it: a card, or the
+    /// named enrolment of a terminal, whose signing key is the hash of its sealing key.
+    pub fn is_private(&self) -> bool {
+        let is_terminal = || {
+            let key = blake3::derive_key("hundi 2026 terminal signing key", &self.author_sealing.0);
+            self.author.key.0 == key
+        };
+        self.is_card() || self.serial == Serial::ENROLMENT && self.is_named() && is_terminal()
+    }
+
     /// Whether this is a bearer grant.
     pub fn is_bearer(&self) -> bool {
         self.flags & FLAG_BEARER != 0

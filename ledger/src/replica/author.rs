@@ -208,6 +208,13 @@ impl Author {
         self.grants.keys().any(|serial| self.grant_in_effect(trust, bank_time, *serial).is_some())
     }
 
+    /// The `claim_until` and serial of the spending grant in effect that lapses last.
+    pub(super) fn last_to_lapse(&self, trust: &Trust, bank_time: u32) -> Option<(u32, Serial)> {
+        let spending = self.grants.keys().filter(|serial| **serial != Serial::ENROLMENT);
+        let grants = spending.filter_map(|serial| self.grant_in_effect(trust, bank_time, *serial));
+        grants.map(|grant| (grant.claim_until, grant.serial)).max()
+    }
+
     /// The last sequence number of class money that relays carry: the highest `carry_to` held.
     pub fn carry_to(&self, trust: &Trust) -> u32 {
         let grants = self.grants.values().filter(|grant| honoured(trust, grant));

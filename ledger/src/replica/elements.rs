@@ -6,7 +6,7 @@
 use super::author::Author;
 use super::range::Range;
 use super::{Replica, bank_range, honoured, key};
-use crate::id::{AuthorId, BankNumber, Hash, NetworkId, hash_in};
+use crate::id::{AuthorId, BankNumber, Hash, NetworkId, Serial, hash_in};
 use crate::record::bulletin::freezes_digest;
 use crate::record::item::Subject;
 use alloc::vec::Vec;
@@ -38,13 +38,15 @@ pub(super) struct Evidence {
     pub(super) proven: bool,
     /// Its element of the head; none while no grant in effect certifies the author.
     pub(super) element: Option<Hash>,
+    /// The `claim_until` and serial of the grant that makes it a live alert.
+    pub(super) grant: Option<(u32, Serial)>,
 }
 
 impl Evidence {
     pub(super) fn of(known: &Author) -> Option<Self> {
         let freeze = known.freeze().map(|freeze| (freeze.epoch, freeze.id()));
         let proven = known.proof().is_some();
-        (freeze.is_some() || proven).then_some(Self { freeze, proven, element: None })
+        (freeze.is_some() || proven).then_some(Self { freeze, proven, element: None, grant: None })
     }
 
     /// What the element covers: the freeze's id, and the fact, not the proof: replicas may hold
@@ -80,6 +82,19 @@ impl Replica {
         self.entries_len
     }
 
+    /// Each author with undecided entries in the core or the cache, and a hash that changes with
+    /// what is held of it.
+    pub fn undecided(&self) -> impl Iterator<Item = (&AuthorId, Hash)> {
+        let is_any = self.entries_len > 0 || !self.cached.is_empty();
+        let slots = is_any.then(|| self.slots.iter()).into_iter().flatten();
+        slots.filter_map(|(author, slot)| {
+            let cached = self.cached.get(author);
+            let element = slot.element.filter(|_| slot.entries > 0 || cached.is_some())?;
+            let mix = |sum: Hash, id: &Hash| Hash(core::array::from_fn(|at| sum.0[at] ^ id.0[at]));
+            Some((author, cached.into_iter().flatten().fold(element, mix)))
+        })
+    }
+
     /// What every node must hear of first: the elements of all banks, and those of the freeze and
     /// the fact "proven" of every frozen or proven author.
     pub fn head_elements(&self) -> impl Iterator<Item = (Subject, Hash)> {
@@ -94,7 +109,7 @@ impl Replica {
         evidence.filter_map(|(author, held)| Some((author, held.element.as_ref()?)))
     }
 
-    fn bank_elements(&self) -> impl Iterator<Item = (Subject, Hash)> {
+    pub(crate) fn bank_elements(&self) -> impl Iterator<Item = (Subject, Hash)> {
         self.bank_elements.iter().map(|(bank, element)| (Subject::Bank(*bank), *element))
     }
 
@@ -167,6 +182,7 @@ impl Replica {
         };
         self.core.replace(old.as_ref(), new.as_ref());
         self.head.replace(old.as_ref(), new.as_ref());
+        self.alerts.sum.replace(old.as_ref(), new.as_ref());
     }
 
     /// Brings the slot of an author that is in memory, and the sums, in line with what is held.
@@ -178,7 +194,10 @@ impl Replica {
             let parts = known.element_parts(&self.marks);
             element(&network, "hundi v1 core element", &Subject::Author(author), &parts)
         });
-        let evidence = Evidence::of(known).map(|held| held.certified(&network, author, certified));
+        let evidence = Evidence::of(known).map(|held| Evidence {
+            grant: known.last_to_lapse(&self.trust, bank_time),
+            ..held.certified(&network, author, certified)
+        });
         let cached: Vec<Hash> = known.cached().map(|claim| claim.id).collect();
         let lapses = known.grants().map(|grant| grant.claim_until).min().unwrap_or(0);
         let entries = u16::try_from(known.entries().len()).unwrap_or(u16::MAX);
@@ -231,6 +250,9 @@ impl Replica {
         };
         let element = |held: &Option<Evidence>| held.and_then(|held| held.element);
         self.head.replace(element(&old).as_ref(), element(&new).as_ref());
+        if old != new {
+            self.index_alert(author, new);
+        }
         old != new
     }
 

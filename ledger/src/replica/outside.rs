@@ -28,6 +28,7 @@ impl Replica {
         let idle = outside.iter().find(|held| !pays(held));
         let gone = idle.or(outside.front()).copied().filter(|_| outside.len() >= most);
         outside.push_back(author);
+        self.overflows.outside_authors += u64::from(gone.is_some());
         gone.map_or_else(Vec::new, |gone| self.forget(gone, shelf))
     }
 

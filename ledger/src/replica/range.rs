@@ -43,6 +43,16 @@ impl Replica {
         self.scope
     }
 
+    /// Whether this replica keeps only part of the core.
+    pub fn is_scoped(&self) -> bool {
+        self.scope != Range::ALL
+    }
+
+    /// The smallest range around an author. Without one, a range that holds nobody.
+    pub fn range_of(&self, author: Option<&AuthorId>) -> Range {
+        Range::around(64, author.map_or(0, |author| self.positions().of(author)))
+    }
+
     /// Whether an author lies outside the scope.
     pub fn is_outside(&self, author: &AuthorId) -> bool {
         self.scope != Range::ALL && !self.scope.contains(self.slots.positions().of(author))

@@ -29,6 +29,7 @@ impl Replica {
             && let Some(oldest) = held.pop_front()
         {
             changes.push(Change::Delete { key: Key::receipt(signer, oldest) });
+            self.overflows.receipts += 1;
         }
         Applied { changes, ..Applied::only(Status::Cached) }
     }

@@ -91,6 +91,16 @@ impl Replica {
         changes
     }
 
+    /// Deletes an author's grants that reveal its name.
+    pub fn forget_names(&mut self, author: AuthorId, shelf: &dyn Shelf) -> Vec<Change> {
+        let Some((known, _)) = self.author_mut(&author, shelf) else { return Vec::new() };
+        let named = known.grants.extract_if(.., |_, grant| grant.is_named());
+        let mut changes: Vec<Change> =
+            named.map(|(serial, _)| Change::Delete { key: Key::Grant(author, serial) }).collect();
+        changes.extend(self.refresh_author(author, shelf));
+        changes
+    }
+
     /// Brings what is held of an author, and its slot, in line with its records.
     pub(super) fn refresh_author(&mut self, author: AuthorId, shelf: &dyn Shelf) -> Vec<Change> {
         let bank_time = self.bank_time(author.bank);

@@ -5,6 +5,7 @@ use super::range::{Positions, Range};
 use super::slot::Slot;
 use crate::id::{AuthorId, NetworkId, PublicKey};
 use alloc::collections::BTreeMap;
+use core::ops::RangeInclusive;
 
 /// The slots of all authors.
 #[derive(Clone, Debug)]
@@ -61,9 +62,14 @@ impl Slots {
 
     /// The authors whose position lies in a range, by position.
     pub(super) fn range(&self, range: Range) -> impl Iterator<Item = (u64, &AuthorId, &Slot)> {
-        let slots = self.slots.range((range.first(), LOWEST)..=(range.last(), HIGHEST));
+        let slots = self.slots.range(bounds(range));
         slots.map(|((position, author), slot)| (*position, author, slot))
     }
+}
+
+/// The keys of a map by position and author that lie in `range`.
+pub(super) fn bounds(range: Range) -> RangeInclusive<(u64, AuthorId)> {
+    (range.first(), LOWEST)..=(range.last(), HIGHEST)
 }
 
 const LOWEST: AuthorId = AuthorId { bank: crate::id::BankNumber(0), key: PublicKey([0; 32]) };

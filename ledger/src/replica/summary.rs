@@ -7,7 +7,7 @@ use super::Replica;
 use super::elements::Evidence;
 use super::slot::Slot;
 use crate::codec::{self, DecodeError};
-use crate::id::{AuthorId, Hash};
+use crate::id::{AuthorId, Hash, Serial};
 use crate::limits::{CACHE_RECEIPTS_PER_SIGNER_MAX, CACHED_ENTRIES_MAX};
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -47,7 +47,7 @@ impl Replica {
     fn summary(&self, author: &AuthorId) -> Option<Vec<u8>> {
         let slot = self.slots.get(author)?;
         let evidence = self.evidence.get(author);
-        Some(codec::encode(&Summary {
+        let mut bytes = codec::encode(&Summary {
             element: slot.element,
             lapses: slot.lapses,
             entries: slot.entries,
@@ -55,7 +55,9 @@ impl Replica {
             proven: evidence.is_some_and(|held| held.proven),
             cached: self.cached.get(author).cloned().unwrap_or_default(),
             receipts: self.receipts.get(author).into_iter().flatten().copied().collect(),
-        }))
+        });
+        bytes.extend(evidence.and_then(|held| held.grant).iter().flat_map(codec::encode));
+        Some(bytes)
     }
 
     /// Takes back the summary of an author, which this replica does not know yet. The records of
@@ -65,7 +67,15 @@ impl Replica {
     /// # Errors
     /// When the bytes are no summary: read every item instead.
     pub fn restore(&mut self, author: AuthorId, summary: &[u8]) -> Result<(), DecodeError> {
-        let summary: Summary = codec::decode(summary, SUMMARY_BYTES_MAX)?;
+        // Only the summary of a live alert ends with that alert's grant.
+        let (summary, grant) = match codec::decode::<Summary>(summary, SUMMARY_BYTES_MAX) {
+            Ok(summary) => (summary, None),
+            Err(_) => {
+                let (summary, grant): (Summary, (u32, Serial)) =
+                    codec::decode(summary, SUMMARY_BYTES_MAX)?;
+                (summary, Some(grant))
+            }
+        };
         let Summary { element, lapses, entries, freeze, proven, cached, receipts } = summary;
         self.slots.get_or_insert_with(author, Slot::default);
         self.set_slot(author, element, lapses, entries);
@@ -73,7 +83,7 @@ impl Replica {
             self.outside.push_back(author);
         }
         if freeze.is_some() || proven {
-            let held = Evidence { freeze, proven, element: None };
+            let held = Evidence { freeze, proven, element: None, grant };
             let held = held.certified(&self.network(), author, element.is_some());
             self.set_evidence(author, Some(held));
         }

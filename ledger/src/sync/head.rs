@@ -1,48 +1,91 @@
 //! Priority sync of the head: bank records, freezes and proofs. These are sent before, and
 //! separately from, the authors' have-vectors.
 
-use super::have::{QueuedItem, Rank, bank_lacks};
-use super::keys::Keys;
+use super::Session;
+use super::have::{Rank, bank_lacks};
 use super::message::BankVector;
+use super::terms::HeadMode;
 use crate::codec::List;
-use crate::id::{AuthorId, BankNumber};
+use crate::id::{AuthorId, Hash};
 use crate::record::item::Subject;
+use crate::replica::range::Range;
 use crate::replica::{Key, Replica, Shelf};
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
-/// Everything of a subject of the head.
-pub(super) fn head_items(
-    replica: &Replica,
-    shelf: &dyn Shelf,
-    keys: &Keys,
-    subject: &Subject,
-    due: &mut Vec<QueuedItem>,
-) {
-    match subject {
-        Subject::Author(author) => evidence_items(replica, shelf, *author, due),
-        Subject::Bank(bank) => bank_lacks(replica, keys, &no_bank(*bank), due),
+impl Session {
+    /// The set that head symbols encode in this session.
+    pub(super) fn head<'a>(
+        &self,
+        replica: &'a Replica,
+    ) -> impl Iterator<Item = (Subject, Hash)> + use<'a> {
+        let mode = self.head_mode();
+        let has_evidence = match mode {
+            HeadMode::Evidence => true,
+            HeadMode::Live => !self.terms.has_sent_alerts,
+            HeadMode::Alerts => false,
+        };
+        let evidence = has_evidence.then(|| replica.evidence_elements()).into_iter().flatten();
+        let evidence = evidence.filter(move |(author, _)| {
+            mode == HeadMode::Evidence || replica.alert_until(author).is_some()
+        });
+        let evidence = evidence.map(|(author, element)| (Subject::Author(*author), *element));
+        replica.bank_elements().chain(evidence)
     }
-}
 
-/// The vector of a side that knows nothing of a bank.
-fn no_bank(bank: BankNumber) -> BankVector {
-    BankVector { bank, certificates: List::default(), bulletin: None }
-}
-
-/// The freeze and proof of an author, behind the grants that certify it.
-fn evidence_items(replica: &Replica, shelf: &dyn Shelf, id: AuthorId, due: &mut Vec<QueuedItem>) {
-    let Some(author) = replica.peek(&id, shelf) else { return };
-    for held in author.grants() {
-        let order = u32::from(held.serial.0);
-        due.push((Rank::EvidenceGrant, order, Key::Grant(id, held.serial)));
+    /// Queues a bank's records or an author's live alert.
+    pub(super) fn queue_head(&mut self, replica: &Replica, subject: &Subject) {
+        match *subject {
+            Subject::Author(author) => self.alerts.queue(replica, author),
+            Subject::Bank(bank) => {
+                let nothing = BankVector { bank, certificates: List::default(), bulletin: None };
+                let mut due = Vec::new();
+                bank_lacks(replica, &self.keys, &nothing, &mut due);
+                self.add_due(due);
+            }
+        }
     }
-    due.extend(author.freeze().map(|_| (Rank::Evidence, 0, Key::Freeze(id))));
-    due.extend(author.proof().map(|_| (Rank::Evidence, 1, Key::Proof(id))));
-}
 
-/// The subjects of the head that tags stand for.
-pub(super) fn head_subjects(replica: &Replica, keys: &Keys, tags: &BTreeSet<u64>) -> Vec<Subject> {
-    let subjects = replica.head_elements().map(|(subject, _)| subject);
-    subjects.filter(|subject| tags.contains(&keys.subject(subject))).collect()
+    /// Queues what the peer lacks of a subject of the head.
+    pub(super) fn send_head(&mut self, replica: &Replica, shelf: &dyn Shelf, subject: &Subject) {
+        match *subject {
+            Subject::Author(author) if self.head_mode() == HeadMode::Evidence => {
+                self.queue_evidence(replica, shelf, author);
+            }
+            _ => self.queue_head(replica, subject),
+        }
+    }
+
+    /// Queues the freeze and proof of an author, behind all its grants.
+    fn queue_evidence(&mut self, replica: &Replica, shelf: &dyn Shelf, id: AuthorId) {
+        let Some(author) = replica.peek(&id, shelf) else { return };
+        let grant = |serial| Key::Grant(id, serial);
+        let grants = author.grants().map(|it| it.serial);
+        let mut due: Vec<_> = grants
+            .map(|serial| (Rank::EvidenceGrant, u32::from(serial.0), grant(serial)))
+            .collect();
+        due.extend(author.freeze().map(|_| (Rank::Evidence, 0, Key::Freeze(id))));
+        due.extend(author.proof().map(|_| (Rank::Evidence, 1, Key::Proof(id))));
+        self.add_due(due);
+    }
+
+    /// Queues the subjects that the peer asks for by tag. Returns how many were looked at.
+    pub(super) fn take_head_ask(
+        &mut self,
+        tags: &BTreeSet<u64>,
+        replica: &Replica,
+        shelf: &dyn Shelf,
+    ) -> u64 {
+        let mut subjects: Vec<Subject> = self.head(replica).map(|(subject, _)| subject).collect();
+        if self.head_mode() == HeadMode::Alerts {
+            let alerts = replica.alerts_in(Range::ALL);
+            subjects.extend(alerts.map(|(_, author, _)| Subject::Author(*author)));
+        }
+        for subject in &subjects {
+            if tags.contains(&self.keys.subject(subject)) {
+                self.send_head(replica, shelf, subject);
+            }
+        }
+        subjects.len() as u64
+    }
 }

@@ -1,11 +1,11 @@
 //! Handlers for incoming sync messages.
 
 use super::have::{self, bank_lacks};
-use super::head::{head_items, head_subjects};
 use super::message::{Banks, Bucket, Estimate, Message, OPEN_FORCE, Stream};
 use super::range::{self, Differences};
 use super::streams::StreamOutcome as Heard;
 use super::symbols::{Difference, Element, Symbol, sum};
+use super::terms::HeadMode;
 use super::vector::{Vector, Want};
 use super::{
     AUTHORS_KEPT_MAX, EVIDENCE_SENT_MAX, MESSAGES_PER_TURN_MAX, Out, SUSPECTS_MAX,
@@ -15,8 +15,11 @@ use crate::id::AuthorId;
 use crate::record::item::{Item, Subject};
 use crate::replica::range::Range;
 use crate::replica::{Key, Replica, Shelf};
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
+
+/// Head symbols after which a peer of an earlier release gets every live alert instead of more.
+const LIVE_HEAD_SYMBOLS_MAX: usize = 512;
 
 impl Session {
     pub(super) fn hear(
@@ -37,6 +40,7 @@ impl Session {
                 return Ok(self.answer_opening(false, values, replica, shelf));
             }
             (Stage::Waiting, Message::OpenMore(flags, values)) => {
+                self.take_flags(flags, replica);
                 self.stage = Stage::Opened { force: flags & OPEN_FORCE != 0, values };
             }
             (Stage::Running, Message::Equal(value)) if self.initiator && self.turns == 0 => {
@@ -47,6 +51,9 @@ impl Session {
             (Stage::Opened { .. }, Message::Scope(range)) => self.peer_scope = range,
             (_, Message::Scope(range)) if self.initiator && self.turns == 0 => {
                 self.peer_scope = range;
+            }
+            (_, Message::Flags(flags)) if self.initiator && self.turns == 0 => {
+                self.take_flags(flags, replica);
             }
             (_, Message::Turn(turn)) => return self.take_turn(turn, replica, shelf),
             (_, Message::Symbols(stream, start, symbols)) => {
@@ -72,16 +79,17 @@ impl Session {
                 self.take_more(stream, usize::from(next), estimate, replica, shelf)?;
             }
             Message::Ranges(buckets) => self.take_ranges(&buckets, replica)?,
+            Message::AlertRanges(buckets) if self.head_mode() == HeadMode::Alerts => {
+                self.take_alert_ranges(&buckets, replica)?;
+            }
             Message::Banks(banks) => self.take_banks(&banks, replica),
             Message::HeadAsk(tags) => {
-                self.look(replica.head_elements().count() as u64)?;
-                let tags: BTreeSet<u64> = tags.into_iter().collect();
-                let mut due = Vec::new();
-                for subject in head_subjects(replica, &self.keys, &tags) {
-                    head_items(replica, shelf, &self.keys, &subject, &mut due);
-                }
-                self.add_due(due);
+                let looks = self.take_head_ask(&tags.into_iter().collect(), replica, shelf);
+                self.look(looks)?;
             }
+            // Behind a filter the cache looks empty.
+            Message::Cache(tags) if self.filter().is_some() => self.ask_for_cached(tags.iter()),
+            Message::CacheAsk(_) if self.filter().is_some() => {}
             Message::Cache(tags) => {
                 self.look(replica.cached_len() as u64)?;
                 self.take_cache(&tags, replica);
@@ -145,23 +153,26 @@ impl Session {
                 return Ok(()); // Said before this side's scope was heard.
             }
             self.core_heard = true;
+        } else if self.head_mode() == HeadMode::Live && self.terms.has_sent_alerts {
+            self.has_head_differed = true;
+            self.banks.extend(super::all_banks(replica));
+            return Ok(());
         }
         let whole = whole.unwrap_or_default();
-        let keys = &self.keys;
         let mut looks = 0;
-        let told = self.receiver.take(whole, stream, start, symbols, |count| {
-            let (ours, looked) = stream_symbols(replica, keys, stream, count);
+        let mut receiver = core::mem::take(&mut self.receiver);
+        let told = receiver.take(whole, stream, start, symbols, |count| {
+            let (ours, looked) = self.stream_symbols(replica, stream, count);
             // Every message has all symbols of its stream decoded anew.
             looks += looked + count as u64;
             ours
         });
+        self.receiver = receiver;
         self.look(looks)?;
         match told {
             Heard::Nothing | Heard::More => Ok(()),
             Heard::TooMuch => {
-                if let Stream::Core(range) = stream {
-                    self.compare_later(range);
-                }
+                self.fall_back(stream, replica);
                 Ok(())
             }
             Heard::All(found) => {
@@ -194,7 +205,7 @@ impl Session {
         match stream {
             Stream::Core(range) => {
                 let mut ours = Vec::new();
-                for (id, element) in replica.authors_in(range) {
+                for (_, id, element) in self.shown_in(replica, range) {
                     if let Some(delta) = found.remove(&self.keys.author(id)) {
                         ours.push((*id, theirs(delta, self.keys.state(element))));
                     }
@@ -211,8 +222,7 @@ impl Session {
                 foreign.for_each(|(author, _)| self.ask(range, author, None));
             }
             Stream::Head => {
-                let mut due = Vec::new();
-                for (subject, element) in replica.head_elements() {
+                for (subject, element) in self.head(replica) {
                     let Element { author, state } = self.keys.element(&subject, &element);
                     let Some(held) = found.remove(&author).and_then(|delta| theirs(delta, state))
                     else {
@@ -221,13 +231,13 @@ impl Session {
                     match subject {
                         Subject::Bank(bank) if held => drop(self.banks.insert((false, bank))),
                         _ => {
-                            head_items(replica, shelf, &self.keys, &subject, &mut due);
+                            self.send_head(replica, shelf, &subject);
                             self.head_ask.extend(held.then_some(author));
                         }
                     }
                 }
-                self.add_due(due);
                 self.head_ask.extend(found.into_keys());
+                self.has_head_differed |= !self.head_ask.is_empty();
             }
         }
     }
@@ -246,12 +256,17 @@ impl Session {
         replica: &Replica,
         shelf: &dyn Shelf,
     ) -> Result<(), SyncError> {
+        let is_live_head = stream == Stream::Head && self.head_mode() == HeadMode::Live;
+        if is_live_head && next >= LIVE_HEAD_SYMBOLS_MAX {
+            self.send_all_alerts(replica);
+            return self.look(replica.alerts_len() as u64);
+        }
         let whole = self.whole(replica).filter(|whole| stream == Stream::Core(*whole));
         let Some((whole, Estimate { sketch, own })) = whole.zip(estimate) else {
             self.sender.go_on(stream, next, 0);
             return Ok(());
         };
-        self.look(replica.core_len() as u64)?;
+        self.look(self.shown_in(replica, whole).count() as u64)?;
         let ours = self.sketch(replica, whole);
         let differ = super::sketch::estimate(&ours, &sketch);
         let theirs = own.into_iter().map(|place| u64::from(place) << 48);
@@ -261,7 +276,7 @@ impl Session {
     }
 
     pub(super) fn sketch(&self, replica: &Replica, whole: Range) -> super::sketch::Sketch {
-        super::sketch::sketch(replica.authors_in(whole).map(|(id, element)| Element {
+        super::sketch::sketch(self.shown_in(replica, whole).map(|(_, id, element)| Element {
             author: self.keys.author(id),
             state: self.keys.state(element),
         }))
@@ -292,16 +307,25 @@ impl Session {
             }
         }
         let mut looks = 0;
-        for (id, _) in replica.authors_in(range) {
+        for (position, id, _) in replica.positioned_in(range) {
             looks += 1;
             let Some((index, vector)) = by_tag.remove(&self.keys.author(id)) else { continue };
             let Some(author) = replica.peek(id, shelf) else { continue };
             let Some(theirs) = vector.held else {
-                self.add_work(Work::All(*id), *id);
+                if !self.is_hidden(position) {
+                    self.add_work(Work::All(*id), *id);
+                }
                 continue;
             };
             let own = self.config.own.contains(id);
             let compared = have::compare(replica.trust(), &author, *id, &self.keys, &theirs, own);
+            if self.is_hidden(position) {
+                // Even a decided entry is wanted: handing it in entitles the peer to the outcome.
+                let Want { money, documents, .. } = have::want_all(&theirs, index);
+                let want = Want { index, money, documents, ..compared.want };
+                self.wants.extend(Some(want).filter(|want| !want.is_empty()));
+                continue;
+            }
             let want = Want { index, ..compared.want };
             if !want.is_empty() {
                 self.wants.push(want);
@@ -340,9 +364,9 @@ impl Session {
                 continue;
             }
             self.ranges_from = range.last().checked_add(1);
-            self.look(replica.authors_in(range).count() as u64)?;
+            self.look(self.shown_in(replica, range).count() as u64)?;
             let mut differences = Differences::default();
-            range::compare(replica, &self.keys, bucket, &mut differences);
+            range::compare(|it| self.shown_in(replica, it), &self.keys, bucket, &mut differences);
             differences.ranges.into_iter().for_each(|range| self.compare_later(range));
             for (author, id) in differences.differing {
                 self.ask(range, author, id);
@@ -362,31 +386,31 @@ impl Session {
         }
         self.add_due(due);
     }
-}
 
-/// Symbols of this side of a stream from 0 on, and how many subjects were looked at.
-pub(super) fn stream_symbols(
-    replica: &Replica,
-    keys: &super::keys::Keys,
-    stream: Stream,
-    count: usize,
-) -> (Vec<Symbol>, u64) {
-    let (mut symbols, mut looks) = (alloc::vec![Symbol::default(); count], 0);
-    match stream {
-        Stream::Core(range) => {
-            let elements = replica.authors_in(range).map(|(id, element)| {
-                looks += 1;
-                Element { author: keys.author(id), state: keys.state(element) }
-            });
-            sum(elements, 0, &mut symbols);
+    /// Symbols of this side of a stream from 0 on, and how many subjects were looked at.
+    pub(super) fn stream_symbols(
+        &self,
+        replica: &Replica,
+        stream: Stream,
+        count: usize,
+    ) -> (Vec<Symbol>, u64) {
+        let (mut symbols, mut looks) = (alloc::vec![Symbol::default(); count], 0);
+        match stream {
+            Stream::Core(range) => {
+                let elements = self.shown_in(replica, range).map(|(_, id, element)| {
+                    looks += 1;
+                    Element { author: self.keys.author(id), state: self.keys.state(element) }
+                });
+                sum(elements, 0, &mut symbols);
+            }
+            Stream::Head => {
+                let elements = self.head(replica).map(|(subject, element)| {
+                    looks += 1;
+                    self.keys.element(&subject, &element)
+                });
+                sum(elements, 0, &mut symbols);
+            }
         }
-        Stream::Head => {
-            let elements = replica.head_elements().map(|(subject, element)| {
-                looks += 1;
-                keys.element(&subject, &element)
-            });
-            sum(elements, 0, &mut symbols);
-        }
+        (symbols, looks)
     }
-    (symbols, looks)
 }

@@ -29,6 +29,7 @@ impl Session {
             + self.sender.bytes()
             + self.receiver.bytes()
             + self.guard.bytes()
+            + self.alerts.bytes()
             + tree::<Range>(self.ranges.len())
             + self.asks.capacity() * size_of::<(Range, u64, Option<AuthorId>)>()
             + self.told.capacity() * size_of::<Option<SentVector>>()

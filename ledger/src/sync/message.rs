@@ -42,6 +42,12 @@ pub(super) struct SaltedDigests {
 
 /// Flag of an opening: reconcile even if the values are equal.
 pub(super) const OPEN_FORCE: u8 = 1;
+/// Flag of an opening or its answer: the sender has alert sync. The flags below count only with it.
+pub(super) const FLAG_ALERTS: u8 = 2;
+/// The sender is a gateway.
+pub(super) const FLAG_GATEWAY: u8 = 4;
+/// The sender shows its peer only what concerns it.
+pub(super) const FLAG_FILTERS: u8 = 8;
 
 /// What is reconciled by symbols.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -54,12 +60,24 @@ pub(super) enum Stream {
 
 /// The bits of a range that say that the head is meant.
 const HEAD: u8 = 0xff;
+/// The bits of a range that mark a message of alert sync. Only a peer with [`FLAG_ALERTS`] gets one.
+const ALERT_SYNC: u8 = 0xfe;
 
 /// A range of positions, and what is in it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Bucket {
     pub(super) range: Range,
     pub(super) content: Content,
+}
+
+impl Bucket {
+    /// Its encoded size, at most.
+    pub(super) fn bytes(&self) -> usize {
+        match &self.content {
+            Content::Children(sums) => 10 + 8 * sums.len(),
+            Content::Elements(elements) => 10 + 9 * elements.len(),
+        }
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -125,12 +143,16 @@ pub(super) enum Message {
     Wants(Vec<Want>),
     /// Tag 11.
     Ranges(Vec<Bucket>),
+    /// Tag 11, marked: ranges of live alerts.
+    AlertRanges(Vec<Bucket>),
     /// Tag 12.
     Banks(Banks),
     /// Tag 13: tags of evidence that the sender lacks.
     HeadAsk(Vec<u64>),
     /// Tag 14: the range of which the sender keeps the core.
     Scope(Range),
+    /// Tag 14, marked: the responder's flags.
+    Flags(u8),
     /// Tag 15, the answer to an opening whose value is the responder's own: nothing to reconcile.
     Equal([u8; 2]),
 }
@@ -149,6 +171,13 @@ impl Message {
         let max = MESSAGE_BYTES_MAX;
         if *tag != TAG_ITEM && rest.len() > max {
             return Err(DecodeError::TooLong);
+        }
+        match (tag, rest) {
+            (11, [ALERT_SYNC, rest @ ..]) => {
+                return Reader(rest).rest(take_bucket).map(Message::AlertRanges);
+            }
+            (14, [ALERT_SYNC, flags]) => return Ok(Message::Flags(*flags)),
+            _ => {}
         }
         let mut reader = Reader(rest);
         Ok(match tag {
@@ -204,6 +233,11 @@ impl Message {
             Message::Ranges(buckets) => {
                 buckets.iter().for_each(|bucket| put_bucket(bucket, &mut bytes));
             }
+            Message::AlertRanges(buckets) => {
+                bytes.push(ALERT_SYNC);
+                buckets.iter().for_each(|bucket| put_bucket(bucket, &mut bytes));
+            }
+            Message::Flags(flags) => bytes.extend([ALERT_SYNC, *flags]),
             Message::Banks(banks) => bytes.extend(codec::encode(banks)),
             Message::HeadAsk(tags) => tags.iter().for_each(|tag| put_author(*tag, &mut bytes)),
             Message::Scope(range) => put_range(range, &mut bytes),
@@ -224,10 +258,10 @@ impl Message {
             Message::Cache(_) => 8,
             Message::CacheAsk(_) => 9,
             Message::Wants(_) => 10,
-            Message::Ranges(_) => 11,
+            Message::Ranges(_) | Message::AlertRanges(_) => 11,
             Message::Banks(_) => 12,
             Message::HeadAsk(_) => 13,
-            Message::Scope(_) => 14,
+            Message::Scope(_) | Message::Flags(_) => 14,
             Message::Equal(_) => 15,
         }
     }

@@ -46,6 +46,12 @@ impl Session {
         self.offers.get_or_insert_default();
     }
 
+    /// Replaces this session's offer of the cache: it offers the entries of `authors` by their
+    /// vectors, wherever they lie, and the items in `cached`. Call it before the core is reconciled.
+    pub fn offer_only(&mut self, authors: Vec<AuthorId>, cached: Vec<(Key, Hash)>) {
+        self.chosen = Some((authors, cached));
+    }
+
     /// The driver has not sent an item that the session told it to send, because it keeps to a
     /// budget: a cached one is offered again.
     pub fn not_sent(&mut self, key: &Key) {
@@ -85,7 +91,11 @@ impl Session {
         if self.offers.is_some() {
             return;
         }
-        let fresh = self.choose_cached(replica);
+        let (authors, fresh) = match self.chosen.take() {
+            _ if self.filter().is_some() => Default::default(),
+            Some(chosen) => chosen,
+            None => (Vec::new(), self.choose_cached(replica)),
+        };
         self.offers = Some(Offers(fresh.iter().map(|(key, _)| *key).collect()));
         // Entries of authors outside the scope are nobody's cache elsewhere: their vectors tell, but for
         // those that dispute a checkpoint.
@@ -93,9 +103,9 @@ impl Session {
             Key::Entry(author, _) => Some(*author),
             _ => None,
         });
-        let outside = outside.filter(|id| replica.is_outside(id) && !replica.is_proven(id));
+        let outside = outside.filter(|id| replica.is_outside(id)).chain(authors);
         let mut told: BTreeSet<Hash> = BTreeSet::new();
-        for id in outside.collect::<BTreeSet<AuthorId>>() {
+        for id in outside.filter(|id| !replica.is_proven(id)).collect::<BTreeSet<AuthorId>>() {
             let range = Range::around(OUTSIDE_BITS, replica.positions().of(&id));
             self.ask(range, self.keys.author(&id), Some(id));
             let carried = replica.peek(&id, shelf).map(|known| known.carried());
@@ -143,9 +153,12 @@ impl Session {
         let told: BTreeSet<u64> = offered.iter().copied().collect();
         let tags = replica.cached().map(|(_, id)| self.keys.wide_tag(&id));
         let held: BTreeSet<u64> = tags.filter(|tag| told.contains(tag)).collect();
-        let wanted = offered.iter().copied().filter(|tag| !held.contains(tag));
+        self.ask_for_cached(offered.iter().filter(|tag| !held.contains(tag)));
+    }
+
+    pub(super) fn ask_for_cached<'a>(&mut self, tags: impl Iterator<Item = &'a u64>) {
         let room = CACHE_OFFERS_MAX.saturating_sub(self.cache_ask.len());
-        self.cache_ask.extend(wanted.take(room));
+        self.cache_ask.extend(tags.take(room));
     }
 
     /// What is asked for is due: some of every author, then some more, so that nobody who fills caches

@@ -7,14 +7,18 @@
 
 use super::keys::Keys;
 use super::message::{Bucket, Content, FAN_BITS, FAN_OUT, LIST_MAX};
-use crate::id::AuthorId;
-use crate::replica::Replica;
+use crate::id::{AuthorId, Hash};
 use crate::replica::range::Range;
 use crate::sort::OrderBy;
 use alloc::vec::Vec;
 
 /// Elements that a range lists instead of splitting further.
 pub(super) const LISTED: usize = LIST_MAX;
+
+/// The members of a set that lie in a range: position, author and element, by position.
+pub(super) trait Members<'a>: Iterator<Item = (u64, &'a AuthorId, &'a Hash)> {}
+
+impl<'a, T: Iterator<Item = (u64, &'a AuthorId, &'a Hash)>> Members<'a> for T {}
 
 /// What comparing one range with the peer's says.
 #[derive(Debug, Default)]
@@ -28,29 +32,38 @@ pub(super) struct Differences {
 }
 
 /// Compares a range of the peer with ours.
-pub(super) fn compare(replica: &Replica, keys: &Keys, bucket: &Bucket, into: &mut Differences) {
+pub(super) fn compare<'a, M: Members<'a>>(
+    set: impl Fn(Range) -> M,
+    keys: &Keys,
+    bucket: &Bucket,
+    into: &mut Differences,
+) {
     match &bucket.content {
         Content::Children(theirs) => {
-            let ours = sums(replica, keys, &bucket.range);
+            let ours = sums(set(bucket.range), keys, &bucket.range);
             let differ = |at: &usize| ours[*at] != theirs[*at];
             into.ranges
                 .extend((0..FAN_OUT).filter(differ).filter_map(|at| child(&bucket.range, at)));
         }
         Content::Elements(theirs) => {
-            compare_elements(&elements(replica, keys, &bucket.range), theirs, into)
+            compare_elements(&elements(set(bucket.range), keys), theirs, into)
         }
     }
 }
 
 /// What this side says of a range.
-pub(super) fn bucket(replica: &Replica, keys: &Keys, range: Range) -> Bucket {
-    let few = replica.authors_in(range).take(LISTED + 1).count() <= LISTED;
+pub(super) fn bucket<'a, M: Members<'a>>(
+    set: impl Fn(Range) -> M,
+    keys: &Keys,
+    range: Range,
+) -> Bucket {
+    let few = set(range).take(LISTED + 1).count() <= LISTED;
     let content = match few || range.bits() > 64 - FAN_BITS {
         true => {
-            let listed = elements(replica, keys, &range).into_iter().take(LISTED);
+            let listed = elements(set(range), keys).into_iter().take(LISTED);
             Content::Elements(listed.map(|(author, state, _)| (author, state)).collect())
         }
-        false => Content::Children(sums(replica, keys, &range)),
+        false => Content::Children(sums(set(range), keys, &range)),
     };
     Bucket { range, content }
 }
@@ -60,13 +73,13 @@ fn child(range: &Range, at: usize) -> Option<Range> {
     Range::new(bits, range.first() | (at as u64) << (64 - u32::from(bits)))
 }
 
-fn sums(replica: &Replica, keys: &Keys, range: &Range) -> [u64; FAN_OUT] {
+fn sums<'a>(members: impl Members<'a>, keys: &Keys, range: &Range) -> [u64; FAN_OUT] {
     let mut sums = [0u64; FAN_OUT];
     if range.bits() > 64 - FAN_BITS {
         return sums; // No children: nothing to compare.
     }
     let shift = 64 - u32::from(range.bits() + FAN_BITS);
-    for (position, _, element) in replica.positioned_in(*range) {
+    for (position, _, element) in members {
         let at = (position >> shift) as usize % FAN_OUT;
         sums[at] = sums[at].wrapping_add(keys.wide_tag(element));
     }
@@ -74,10 +87,11 @@ fn sums(replica: &Replica, keys: &Keys, range: &Range) -> [u64; FAN_OUT] {
 }
 
 /// The authors of a range, ascending by tag.
-fn elements(replica: &Replica, keys: &Keys, range: &Range) -> Vec<(u64, u32, AuthorId)> {
-    let of =
-        |(author, element): (&AuthorId, _)| (keys.author(author), keys.state(element), *author);
-    let mut elements: Vec<_> = replica.authors_in(*range).map(of).collect();
+fn elements<'a>(members: impl Members<'a>, keys: &Keys) -> Vec<(u64, u32, AuthorId)> {
+    let of = |(_, author, element): (_, &AuthorId, _)| {
+        (keys.author(author), keys.state(element), *author)
+    };
+    let mut elements: Vec<_> = members.map(of).collect();
     elements.order_by(|(author, ..)| *author);
     elements.dedup_by_key(|(author, ..)| *author);
     elements

@@ -1,9 +1,8 @@
 //! Construction of outgoing sync messages: one turn at a time, in priority order.
 
 use super::have::{self, QueuedItem, Rank, SentVector, bank_vector, held};
-use super::hear::stream_symbols;
 use super::message::{
-    Banks, Bucket, Content, Estimate, MESSAGE_BYTES_MAX, Message, Stream, Turn, in_messages,
+    Banks, Bucket, Estimate, MESSAGE_BYTES_MAX, Message, Stream, Turn, in_messages,
 };
 use super::range;
 use super::symbols::SYMBOL_BYTES;
@@ -28,9 +27,9 @@ impl Session {
         let new = !self.peer_busy && !self.is_busy();
         if self.turns <= 1
             && !core::mem::replace(&mut self.scope_told, true)
-            && replica.scope() != Range::ALL
+            && self.scope(replica) != Range::ALL
         {
-            outs.push(Out::Send(Message::Scope(replica.scope()).encode()));
+            outs.push(Out::Send(Message::Scope(self.scope(replica)).encode()));
         }
         self.speak_tags(outs, Message::HeadAsk);
         self.speak_items(replica, shelf, outs);
@@ -47,6 +46,7 @@ impl Session {
         leads_to_items |= !self.told.is_empty();
         self.speak_more(replica, shelf, outs);
         self.speak_ranges(replica, outs);
+        self.speak_alert_ranges(replica, outs);
         // The first items come before more of what may lead to items: a contact that ends then has
         // gained.
         self.speak_symbols(new && (self.gained || !leads_to_items), replica, outs);
@@ -124,8 +124,13 @@ impl Session {
     }
 
     fn speak_items(&mut self, replica: &Replica, shelf: &dyn Shelf, outs: &mut Vec<Out>) {
-        let (mut bytes, mut items) = (0, 0);
+        let (mut bytes, mut items, mut has_alerts) = (0, 0, true);
         while bytes < self.window && items < ITEMS_PER_TURN_MAX {
+            // Alerts follow the certificates, within a window of their own.
+            let is_certificate = |(rank, ..): &QueuedItem| *rank == Rank::Certificate;
+            if !self.due.first().is_some_and(is_certificate) && core::mem::take(&mut has_alerts) {
+                items += self.speak_alerts(replica, outs);
+            }
             // What is asked for of the cache goes behind all else, which may certify its authors.
             if self.due.first().is_none_or(|(rank, ..)| *rank == Rank::Cache) {
                 self.spell_out(replica, shelf);
@@ -213,20 +218,16 @@ impl Session {
         let ranges = core::mem::take(&mut self.ranges);
         let mut ranges: Vec<Range> = ranges.into_iter().collect();
         ranges.order_by(Range::first);
-        let authors = |range: &Range| replica.authors_in(*range).count() as u64;
+        let authors = |range: &Range| self.shown_in(replica, *range).count() as u64;
         self.looks = self.looks.saturating_add(ranges.iter().map(authors).sum());
-        let buckets = ranges.into_iter().map(|range| range::bucket(replica, &self.keys, range));
-        let size = |bucket: &Bucket| match &bucket.content {
-            Content::Children(sums) => 10 + 8 * sums.len(),
-            Content::Elements(elements) => 10 + 9 * elements.len(),
-        };
-        self.in_messages(buckets, size, outs, Message::Ranges);
+        let bucket = |range| range::bucket(|it| self.shown_in(replica, it), &self.keys, range);
+        self.in_messages(ranges.into_iter().map(bucket), Bucket::bytes, outs, Message::Ranges);
     }
 
     fn speak_symbols(&mut self, new: bool, replica: &Replica, outs: &mut Vec<Out>) {
         let per_message = (self.message_bytes().saturating_sub(16) / SYMBOL_BYTES).max(1);
         for due in self.sender.turn(new) {
-            let (symbols, looks) = stream_symbols(replica, &self.keys, due.stream, due.to);
+            let (symbols, looks) = self.stream_symbols(replica, due.stream, due.to);
             // Beyond the limit the next look ends the session; what is begun is said.
             self.looks = self.looks.saturating_add(looks + due.to as u64);
             let from = self.sender.send_from(&due, &symbols);

@@ -1,0 +1,62 @@
+//! Encryption of a name card between payer and payee, for the way through a village box.
+
+use super::{Shared, keyed_hash};
+use crate::id::{Hash, NetworkId};
+use alloc::vec::Vec;
+use chacha20::ChaCha20;
+use chacha20::cipher::{KeyIvInit, StreamCipher};
+use zeroize::Zeroizing;
+
+/// Bytes of the padded plaintext, which hide the name's length: a length and the longest card.
+const PLAINTEXT_BYTES: usize = 288;
+/// Bytes of a sealed card: the IV and the ciphertext.
+pub const SEALED_BYTES: usize = 32 + PLAINTEXT_BYTES;
+
+/// Seals an encoded card under the secret that payer and payee share. None if it is too long.
+pub fn seal(network: &NetworkId, shared: &Shared, card: &[u8]) -> Option<[u8; SEALED_BYTES]> {
+    let mut sealed = [0; SEALED_BYTES];
+    let (head, text) = sealed.split_at_mut(32);
+    text[..2].copy_from_slice(&u16::try_from(card.len()).ok()?.to_le_bytes());
+    text.get_mut(2..2 + card.len())?.copy_from_slice(card);
+    let iv = synthetic_iv(network, shared, text);
+    head.copy_from_slice(&iv.0);
+    apply_stream(network, shared, &iv, text);
+    Some(sealed)
+}
+
+/// Opens a sealed card. None if it was sealed under another secret, or altered.
+pub fn open(network: &NetworkId, shared: &Shared, sealed: &[u8; SEALED_BYTES]) -> Option<Vec<u8>> {
+    let (iv, text) = sealed.split_first_chunk::<32>()?;
+    let (iv, mut text) = (Hash(*iv), text.to_vec());
+    apply_stream(network, shared, &iv, &mut text);
+    let (length, card) = text.split_first_chunk::<2>()?;
+    let card = card.get(..usize::from(u16::from_le_bytes(*length)))?;
+    (synthetic_iv(network, shared, &text) == iv).then(|| card.to_vec())
+}
+
+fn synthetic_iv(network: &NetworkId, shared: &Shared, text: &[u8]) -> Hash {
+    keyed_hash("hundi v1 card iv", network, &shared.0, &[text])
+}
+
+fn apply_stream(network: &NetworkId, shared: &Shared, iv: &Hash, text: &mut [u8]) {
+    let key = Zeroizing::new(super::derive("hundi v1 card stream", network, &[&shared.0, &iv.0]));
+    ChaCha20::new((&*key).into(), &[0; 12].into()).apply_keystream(text);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sealed_card_opens_only_unaltered_under_its_secret() {
+        let network = NetworkId([1; 32]);
+        let [ours, other] = [2, 3].map(|byte| Shared::new([byte; 32]).unwrap());
+        let longest = [7; 219 + 1 + crate::limits::NAME_BYTES_MAX];
+        let mut sealed = seal(&network, &ours, &longest).unwrap();
+        assert_eq!(open(&network, &ours, &sealed).unwrap(), longest);
+        assert_eq!(open(&network, &other, &sealed), None);
+        sealed[100] ^= 1;
+        assert_eq!(open(&network, &ours, &sealed), None);
+        assert_eq!(seal(&network, &ours, &[7; PLAINTEXT_BYTES]), None);
+    }
+}

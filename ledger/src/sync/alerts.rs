@@ -1,0 +1,112 @@
+//! Alert sync: live freezes and proofs reach a peer whatever part of the core it keeps.
+//!
+//! Alerts are compared by range sums (`range`), which work for a difference of any size. They are
+//! sent latest expiry first, each grant directly before its evidence, because a small replica
+//! evicts grants that wait.
+//!
+//! A peer of an earlier release knows only head symbols. It is shown the live part of the head, and
+//! gets every live alert if that does not decode.
+
+use super::message::{Bucket, Message, PER_MESSAGE_MAX};
+use super::range::{self, Differences};
+use super::{ITEMS_PER_TURN_MAX, Out, Session, SyncError, all_banks};
+use crate::id::AuthorId;
+use crate::record::item::Subject;
+use crate::replica::Replica;
+use crate::replica::range::Range;
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+use core::cmp::Reverse;
+
+/// Alert items per turn, which leaves room for the peer's own records.
+const ALERT_ITEMS_PER_TURN_MAX: usize = ITEMS_PER_TURN_MAX * 3 / 4;
+/// Approximate size of an alert, in bytes.
+const ALERT_BYTES: usize = 330;
+/// Alerts requested per turn. The next session requests the rest.
+const ASKED_MAX: usize = 4 * PER_MESSAGE_MAX;
+
+/// The alerts that a session has yet to compare or send.
+#[derive(Debug, Default)]
+pub(super) struct PendingAlerts {
+    ranges: BTreeSet<Range>,
+    due: BTreeSet<(Reverse<u32>, AuthorId)>,
+}
+
+impl PendingAlerts {
+    pub(super) fn is_empty(&self) -> bool {
+        self.ranges.is_empty() && self.due.is_empty()
+    }
+
+    pub(super) fn compare(&mut self, range: Range) {
+        if self.ranges.len() < PER_MESSAGE_MAX {
+            self.ranges.insert(range);
+        }
+    }
+
+    /// Queues an author's alert, if it has a live one.
+    pub(super) fn queue(&mut self, replica: &Replica, author: AuthorId) {
+        self.due.extend(replica.alert_until(&author).map(|until| (Reverse(until), author)));
+    }
+
+    pub(super) fn bytes(&self) -> usize {
+        2 * (self.ranges.len() * size_of::<Range>() + self.due.len() * size_of::<(u32, AuthorId)>())
+    }
+}
+
+impl Session {
+    pub(super) fn take_alert_ranges(
+        &mut self,
+        buckets: &[Bucket],
+        replica: &Replica,
+    ) -> Result<(), SyncError> {
+        for bucket in buckets {
+            self.look(1 + replica.alerts_in(bucket.range).count() as u64)?;
+            let mut differences = Differences::default();
+            range::compare(|it| replica.alerts_in(it), &self.keys, bucket, &mut differences);
+            differences.ranges.into_iter().for_each(|range| self.alerts.compare(range));
+            let held = differences.differing.iter().filter_map(|(_, author)| *author);
+            for author in held.chain(differences.lacking) {
+                self.alerts.queue(replica, author);
+            }
+            let room = ASKED_MAX.saturating_sub(self.head_ask.len());
+            self.head_ask.extend(differences.differing.iter().map(|(tag, _)| *tag).take(room));
+        }
+        Ok(())
+    }
+
+    /// Queues every bank's records and every live alert, for a peer whose head does not decode.
+    pub(super) fn send_all_alerts(&mut self, replica: &Replica) {
+        for (_, bank) in all_banks(replica) {
+            self.queue_head(replica, &Subject::Bank(bank));
+        }
+        for (_, author, _) in replica.alerts_in(Range::ALL) {
+            self.alerts.queue(replica, *author);
+        }
+    }
+
+    /// Sends one window of alerts, and returns the number of items.
+    pub(super) fn speak_alerts(&mut self, replica: &Replica, outs: &mut Vec<Out>) -> usize {
+        // The peer's answer may bring a bulletin by which many of them have lapsed.
+        if self.banks.iter().any(|(is_answer, _)| !is_answer) {
+            return 0;
+        }
+        let before = outs.len();
+        for _ in 0..self.window / ALERT_BYTES {
+            if outs.len() - before >= ALERT_ITEMS_PER_TURN_MAX {
+                break;
+            }
+            let Some((_, author)) = self.alerts.due.pop_first() else { break };
+            outs.extend(replica.alert(&author).map(Out::SendItem));
+        }
+        self.gained |= outs.len() > before;
+        outs.len() - before
+    }
+
+    pub(super) fn speak_alert_ranges(&mut self, replica: &Replica, outs: &mut Vec<Out>) {
+        let ranges = core::mem::take(&mut self.alerts.ranges);
+        let count = |range: &Range| replica.alerts_in(*range).count() as u64;
+        self.looks = self.looks.saturating_add(ranges.iter().map(count).sum());
+        let bucket = |range| range::bucket(|it| replica.alerts_in(it), &self.keys, range);
+        self.in_messages(ranges.into_iter().map(bucket), Bucket::bytes, outs, Message::AlertRanges);
+    }
+}

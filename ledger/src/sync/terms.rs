@@ -1,0 +1,175 @@
+//! Session terms: which part of the core a side shows, and what each side learns about the other.
+
+use super::message::{FLAG_ALERTS, FLAG_FILTERS, FLAG_GATEWAY};
+use super::{Session, Stage};
+use crate::id::{AuthorId, Hash};
+use crate::replica::Replica;
+use crate::replica::range::Range;
+
+/// How one side conducts a session, beyond [`super::Config`].
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Terms {
+    /// Narrows the replica's scope for this session.
+    pub scope: Range,
+    /// Hides other authors from the peer.
+    pub filter: Option<Filter>,
+    /// Announces that this side is a gateway.
+    pub is_gateway: bool,
+    /// Announces alert sync even in an unscoped opening, at the cost of one message. An initiator
+    /// needs this to learn what its peer is.
+    pub announces: bool,
+    /// Whether a peer of an earlier release has been sent the current alerts on this link. Its head
+    /// may differ for good, and is then not compared again.
+    pub has_sent_alerts: bool,
+    /// Speaks only what releases without alert sync know. For tests of mixed releases.
+    pub is_earlier_release: bool,
+}
+
+/// Limits the core that a peer sees to one author. The peer may still deliver anybody's items. The
+/// driver must also filter the items that it sends.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Filter {
+    /// The range around the key that the peer has proved.
+    shown: Range,
+    /// Whether a responder exempts an unscoped peer of an earlier release.
+    pub exempts_earlier: bool,
+    /// Whether a responder exempts an unscoped peer that has alert sync.
+    pub exempts_current: bool,
+}
+
+impl Filter {
+    /// Shows only `author`, or nobody.
+    pub fn new(replica: &Replica, author: Option<&AuthorId>) -> Self {
+        Self { shown: replica.range_of(author), exempts_earlier: false, exempts_current: false }
+    }
+}
+
+/// What a peer has said about itself. None of it is authenticated.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct PeerTraits {
+    /// It has alert sync, and so knows the device messages that came with it. Between unscoped
+    /// devices, only the responder learns this.
+    pub is_current: bool,
+    /// It announced a scope.
+    pub is_scoped: bool,
+    /// It is a gateway.
+    pub is_gateway: bool,
+    /// It is a gateway that shows this side only what concerns it.
+    pub filters: bool,
+}
+
+/// How freezes and proofs are compared.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum HeadMode {
+    /// Head symbols over all evidence.
+    Evidence,
+    /// Head symbols over live evidence, for an earlier release that sees part of the core.
+    Live,
+    /// Head symbols over the banks, and range sums over alerts.
+    Alerts,
+}
+
+impl Session {
+    /// What the peer has said about itself, once its first turn has ended.
+    pub fn peer(&self) -> Option<PeerTraits> {
+        let is_known = match self.stage {
+            Stage::Waiting | Stage::Opened { .. } => false,
+            Stage::Running => !self.initiator || self.turns > 0,
+            Stage::Done => true,
+        };
+        is_known.then(|| PeerTraits {
+            is_current: self.peer_has(FLAG_ALERTS),
+            is_scoped: self.peer_scope != Range::ALL,
+            is_gateway: self.peer_has(FLAG_GATEWAY),
+            filters: self.peer_has(FLAG_FILTERS),
+        })
+    }
+
+    /// Whether the peer has said that it filters this side. It says so before its first turn ends.
+    pub fn is_filtered(&self) -> bool {
+        self.peer_has(FLAG_FILTERS)
+    }
+
+    /// Whether the head did not decode, so that a peer of an earlier release could not tell this
+    /// side which freezes it lacks.
+    pub fn has_missed_alerts(&self) -> bool {
+        self.is_head_abandoned && self.head_mode() == HeadMode::Evidence
+    }
+
+    /// Whether a session that ended in sync has also shown that this side lacks no alert.
+    pub fn has_all_alerts(&self, replica: &Replica) -> bool {
+        self.head_mode() == HeadMode::Alerts
+            || self.whole(replica) == Some(Range::ALL)
+            || !self.has_head_differed
+    }
+
+    fn peer_has(&self, flag: u8) -> bool {
+        self.peer_flags & FLAG_ALERTS != 0 && self.peer_flags & flag != 0
+    }
+
+    /// Takes the peer's flags. A device scopes itself for a gateway that filters it.
+    pub(super) fn take_flags(&mut self, flags: u8, replica: &Replica) {
+        if self.terms.is_earlier_release {
+            return;
+        }
+        self.peer_flags = flags;
+        if !self.initiator && self.peer_has(FLAG_FILTERS) {
+            self.terms.scope = replica.range_of(self.config.own.first());
+        }
+    }
+
+    /// The flags that describe this side.
+    pub(super) fn flags(&self) -> u8 {
+        let gateway = if self.terms.is_gateway { FLAG_GATEWAY } else { 0 };
+        let filters = if self.filter().is_some() { FLAG_FILTERS } else { 0 };
+        if self.terms.is_earlier_release { 0 } else { FLAG_ALERTS | gateway | filters }
+    }
+
+    /// The filter, unless the peer is exempt from it.
+    pub(super) fn filter(&self) -> Option<Filter> {
+        self.terms.filter.filter(|filter| {
+            let exempts = match self.peer_has(FLAG_ALERTS) {
+                true => filter.exempts_current,
+                false => filter.exempts_earlier,
+            };
+            !(exempts && !self.initiator && self.peer_scope == Range::ALL)
+        })
+    }
+
+    /// The scope that this side announces. A filter is announced only to a current peer: an earlier
+    /// release would stop delivering its backlog.
+    pub(super) fn scope(&self, replica: &Replica) -> Range {
+        let announced = self.filter().filter(|_| !self.initiator && self.peer_has(FLAG_ALERTS));
+        let narrowed = announced.map_or(self.terms.scope, |filter| filter.shown);
+        replica.scope().and(&narrowed).unwrap_or(narrowed)
+    }
+
+    /// The position, author and element of each author in `range` that the peer may see.
+    pub(super) fn shown_in<'a>(
+        &self,
+        replica: &'a Replica,
+        range: Range,
+    ) -> impl Iterator<Item = (u64, &'a AuthorId, &'a Hash)> + use<'a> {
+        let shown = self.filter().map_or(self.terms.scope, |filter| filter.shown);
+        range.and(&shown).into_iter().flat_map(|range| replica.positioned_in(range))
+    }
+
+    pub(super) fn is_hidden(&self, position: u64) -> bool {
+        self.filter().is_some_and(|filter| !filter.shown.contains(position))
+    }
+
+    pub(super) fn head_mode(&self) -> HeadMode {
+        let is_peer_limited = self.peer_scope != Range::ALL || self.filter().is_some();
+        match self.peer_has(FLAG_ALERTS) {
+            _ if self.terms.is_earlier_release => HeadMode::Evidence,
+            true if is_peer_limited || self.is_scoped || self.peer_has(FLAG_FILTERS) => {
+                HeadMode::Alerts
+            }
+            false if is_peer_limited => HeadMode::Live,
+            _ => HeadMode::Evidence,
+        }
+    }
+}
