@@ -5,6 +5,7 @@
 //! and `links` (peers). Each component can read the replica but mutates only itself. The engine
 //! routes messages between them.
 
+mod control;
 mod errands;
 mod hear;
 mod shown;
@@ -14,10 +15,12 @@ mod village;
 pub use shown::Status;
 
 use crate::ask;
+use crate::caps::CapCounters;
 use crate::config::Config;
 use crate::input::{Command, Input, Source};
 use crate::limits::PUBLISH_ITEMS_MAX;
 use crate::links::Links;
+use crate::mesh_state::MeshState;
 use crate::output::{Acceptance, Answer, Output, Outputs, Published};
 use crate::post::Mailbox;
 use crate::relay::Relay;
@@ -33,6 +36,9 @@ pub struct Engine {
     wallet: Option<Wallet>,
     links: Links,
     post: Option<Mailbox>,
+    /// As it was last stored.
+    mesh_state: MeshState,
+    caps: CapCounters,
     stored: StoreOverlay,
     last: u64,
     durable: u64,
@@ -45,12 +51,26 @@ impl Engine {
         relay: Relay,
         wallet: Option<Wallet>,
         post: Mailbox,
+        mesh_state: MeshState,
         stored: StoreOverlay,
     ) -> Self {
         let own = wallet.as_ref().map(Wallet::author);
-        let links = Links::new(relay.replica().network(), own, &config);
+        let mut links = Links::new(relay.replica().network(), own, &config);
+        links.carrier.usage = mesh_state.usage;
         let post = config.is_box.then_some(post);
-        Self { config, relay, wallet, links, post, stored, last: 0, durable: 0, failed: false }
+        Self {
+            config,
+            relay,
+            wallet,
+            links,
+            post,
+            mesh_state,
+            caps: CapCounters::default(),
+            stored,
+            last: 0,
+            durable: 0,
+            failed: false,
+        }
     }
 
     /// What verifies all that arrives. Devices in one process may share one that remembers, by
@@ -96,10 +116,23 @@ impl Engine {
         if self.failed {
             return refuse(input);
         }
+        self.run_step(now_ms, entropy, shelf, |engine, step| engine.dispatch(step, input))
+    }
+
+    fn run_step(
+        &mut self,
+        now_ms: u64,
+        entropy: [u8; 32],
+        shelf: &dyn Shelf,
+        act: impl FnOnce(&mut Self, &mut Step<'_>),
+    ) -> Outputs {
         let stored = core::mem::take(&mut self.stored);
         let mut step = Step::new(now_ms, entropy, self.network(), shelf, stored, self.last);
         self.relay.begin(&mut step);
-        self.dispatch(&mut step, input);
+        act(self, &mut step);
+        let usage = self.links.carrier.usage;
+        self.mesh_state.update(&mut step, MeshState { usage, ..self.mesh_state });
+        self.caps.add(step.caps.drain(..));
         self.relay.write_summaries(&mut step);
         self.wake(&mut step);
         let (outputs, last, stored) = step.finish();
@@ -119,7 +152,8 @@ impl Engine {
             Input::Message { link, bytes } => self.hear(step, link, &bytes),
             Input::Gossip { handle, bytes } => {
                 let verdict = match self.take(step, &bytes, Source::Gossip) {
-                    Published::Taken => Acceptance::Accept,
+                    // Gossip would bypass the filter.
+                    Published::Taken if !self.links.filters() => Acceptance::Accept,
                     Published::Invalid => Acceptance::Reject,
                     _ => Acceptance::Ignore,
                 };

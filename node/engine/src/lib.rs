@@ -36,13 +36,16 @@ extern crate alloc;
 
 pub mod ask;
 pub mod board;
+mod caps;
 mod config;
+pub mod control;
 mod engine;
 mod error;
 pub mod input;
 pub mod limits;
 mod links;
 mod load;
+mod mesh_state;
 mod message;
 mod offer;
 mod open;
@@ -56,6 +59,7 @@ mod step;
 pub mod wallet;
 
 pub use config::Config;
+pub use control::Control;
 pub use engine::{Engine, Status};
 pub use error::LoadError;
 pub use input::{Command, Input, LinkId, LinkKind};

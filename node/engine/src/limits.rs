@@ -133,8 +133,8 @@ pub const LETTER_KEPT_S: u32 = 14 * 24 * 3600;
 /// The same where it does not know the payee.
 pub const LETTER_TO_WHOMEVER_KEPT_S: u32 = 3 * 24 * 3600;
 
-/// Pages that a box remembers, to ask their banks for their limits.
-pub const VILLAGERS_MAX: usize = 1024;
+/// Pages that a box remembers, to ask their banks for their limits: twice a large village.
+pub const VILLAGERS_MAX: usize = 4096;
 
 /// Bytes of the items in a parcel: some two thousand payments. The next courier takes the rest.
 pub const PARCEL_BYTES_MAX: usize = 1 << 20;
@@ -144,6 +144,49 @@ pub const PARCEL_OTHERS_BYTES_MAX: usize = 64 * 1024;
 
 /// Milliseconds between two parcels on one link: making one looks at every author.
 pub const PARCEL_EVERY_MS: u64 = 2_000;
+
+/// Authors that one link to a gateway follows: a large village and its visitors.
+pub(crate) const FOLLOWED_PER_LINK_MAX: usize = 2 * WATCHED_MAX;
+
+/// Authors that all links to a gateway follow together, at about 200 bytes each.
+pub(crate) const FOLLOWED_MAX: usize = 1 << 20;
+
+/// Keys whose grants a device asks a gateway for on one link.
+pub(crate) const WATCHED_MAX: usize = VILLAGERS_MAX;
+
+/// Keys in one such request, which then fits a message on every transport.
+pub(crate) const WATCHED_PER_MESSAGE_MAX: usize = 512;
+
+/// Seconds before a metered uplink asks again for a neighbour's grants. Limits are renewed twice a
+/// day at most.
+pub(crate) const WATCH_AGAIN_S: u32 = 3 * 3600;
+
+/// Recent neighbours that a device remembers, to ask for their grants.
+pub(crate) const NEIGHBOURS_MAX: usize = VILLAGERS_MAX + 256;
+
+/// Age in seconds up to which a decided entry under an enrolment grant entitles its carrier to the
+/// outcome: as long as a spending grant lasts with its claims.
+pub(crate) const ENROLMENT_ENTRY_AGE_S: u32 = 10 * 24 * 3600;
+
+/// Bytes of one author's entries that a metered uplink carries in a day, so that no payer can use
+/// up a carrier's budget. Some fifty ordinary payments fit.
+pub(crate) const CARRIED_PER_AUTHOR_BYTES_MAX: u32 = 16 * 1024;
+
+/// Bytes that carrying one author is expected to cost: two entries, a checkpoint and a grant.
+pub(crate) const CARRY_ESTIMATE_BYTES: u32 = 2048;
+
+/// Bytes that carrying one receipt costs, with its tag both ways.
+pub(crate) const RECEIPT_ESTIMATE_BYTES: u32 = 256;
+
+/// Shortest and longest pause, in seconds, before the uplink offers unchanged entries again.
+pub(crate) const CARRY_RETRY_S: (u32, u32) = (60, 6 * 3600);
+
+/// Milliseconds that an earlier release waits for its next session, per item that it sent in the
+/// last, and at most. Behind a filter its core never matches, so it sends all of it every time.
+pub(crate) const BACKLOG_PAUSE_MS: (u64, u64) = (2_000, 600_000);
+
+/// Cards of strangers that a wallet remembers until their payments arrive: one for each link.
+pub(crate) const HEARD_CARDS_MAX: usize = 64;
 
 /// Outputs of one call besides deletions: the items and messages of one sync turn, or what
 /// publishing a full command sends to every link. A crowd adds one for each phone and item that concerns it.

@@ -3,20 +3,29 @@
 //! This module has no payment logic. It returns messages for other components to the engine as
 //! [`PeerMessage`], and the engine tells it which items to forward.
 
+mod access;
 mod budget;
+mod carrier;
 mod crowd;
+mod gateways;
 mod link;
 mod news;
 mod peer;
 mod places;
 mod push;
 mod session;
+mod uplink;
 mod village;
 
+pub(crate) use access::{entitles, newer_grants};
+pub(crate) use carrier::Usage;
 pub(crate) use link::Link;
 pub use peer::Peer;
+pub(crate) use push::alert_grant;
 
+use crate::caps::Cap;
 use crate::config::Config;
+use crate::control::{FullSync, LinkRole};
 use crate::input::{LinkId, LinkKind};
 use crate::limits::{CROWD_MAX, LINKS_MAX};
 use crate::message::{KeyProof, Message, PaymentAck, Reply, TAG_SYNC_LAST};
@@ -24,12 +33,15 @@ use crate::output::{CloseReason, Event, Output, Payload, Published};
 use crate::prove;
 use crate::step::Step;
 use alloc::vec::Vec;
+use carrier::Carrier;
 use crowd::LinkTable;
-use hundi_ledger::id::{AuthorId, Hash, NetworkId};
+use hundi_ledger::id::{AuthorId, BankNumber, Hash, NetworkId};
 use hundi_ledger::offer::Offer;
 use hundi_ledger::replica::Replica;
+use hundi_ledger::seal::card::SEALED_BYTES;
 use hundi_ledger::sync::{Out, TAG_ITEM};
 use hundi_ledger::verdict::payee::DeferReason;
+use uplink::Neighbours;
 
 /// What a peer has said that is not for the links alone.
 #[allow(clippy::large_enum_variant)] // Short-lived.
@@ -47,6 +59,10 @@ pub(crate) enum PeerMessage {
     NotNow { entry: Hash, reason: DeferReason },
     /// What only a page says to a box.
     Posted(MailboxRequest),
+    /// That the peer holds this key.
+    Proved(AuthorId),
+    /// A payer's sealed card, from a box.
+    Card { payer: AuthorId, sealed: [u8; SEALED_BYTES] },
 }
 
 /// What a page has said to this box.
@@ -56,6 +72,8 @@ pub(crate) enum MailboxRequest {
     Payment { payee: AuthorId, offer: Offer },
     /// That it has taken one.
     Answered(PaymentAck),
+    /// Its card, sealed for a payee.
+    Card { payee: AuthorId, sealed: [u8; SEALED_BYTES] },
     /// That it carries the parcel.
     Courier,
 }
@@ -70,6 +88,13 @@ pub(crate) struct Links {
     links: LinkTable,
     /// How often a link came up or brought news.
     uses: u64,
+    /// The bank whose filtering gateway this node is.
+    gateway: Option<(BankNumber, FullSync)>,
+    /// The role of the link that comes up next.
+    expected: Option<(LinkId, LinkRole)>,
+    neighbours: Neighbours,
+    pub(crate) carrier: Carrier,
+    pub(crate) is_earlier_release: bool,
 }
 
 impl Links {
@@ -82,6 +107,11 @@ impl Links {
             sync_interval_ms: config.sync_interval_ms,
             links: LinkTable::default(),
             uses: 0,
+            gateway: None,
+            expected: None,
+            neighbours: Neighbours::default(),
+            carrier: Carrier::default(),
+            is_earlier_release: false,
         }
     }
 
@@ -99,21 +129,23 @@ impl Links {
     ) -> bool {
         self.uses += 1;
         link.useful = self.uses;
-        self.links.remove(&id);
+        link.role = self.expected.take().filter(|(it, _)| *it == id).map(|(_, role)| role);
+        self.links.close(&id);
         if self.links.front.len() >= self.links_max && !self.step_back(step, replica) {
             let gone = self.gives_way(replica).unwrap_or(id);
             step.say(Output::CloseLink { link: gone, reason: CloseReason::TooManyLinks });
+            step.reached(Cap::Links);
             if gone == id {
                 return false;
             }
-            self.links.remove(&gone);
+            self.links.close(&gone);
         }
         self.links.front.insert(id, link);
         true
     }
 
     pub(crate) fn down(&mut self, id: LinkId) {
-        self.links.remove(&id);
+        self.links.close(&id);
     }
 
     /// Takes a message, and says what of it is for others.
@@ -127,6 +159,8 @@ impl Links {
         let link = self.links.get_mut(&id)?;
         link.heard_ms = step.now_ms;
         let (mesh, is_page) = (link.kind != LinkKind::Payment, link.is_page());
+        let (is_box, is_trusted) = (link.is_box(), link.is_trusted());
+        let is_gateway = mesh && self.gateway.is_some();
         match bytes.first() {
             Some(1..=TAG_SYNC_LAST) if !mesh => {}
             Some(&TAG_ITEM) if link.session.is_none() => {
@@ -142,7 +176,29 @@ impl Links {
                     return Some(PeerMessage::NotNow { entry, reason });
                 }
                 Ok(Message::Prove(prove)) if mesh && self.proves(step, replica, id, prove) => {
+                    return Some(PeerMessage::Proved(prove.author));
+                }
+                Ok(Message::Watch(watched)) if is_gateway => {
+                    self.watch(step, replica, id, &watched);
                     return None;
+                }
+                Ok(Message::GatewayProof(proof))
+                    if is_gateway && self.take_gateway_proof(step, replica, id, proof) =>
+                {
+                    return None;
+                }
+                // The sender may have accepted this gateway's proof before giving its own.
+                Ok(Message::Post { payee, offer }) if is_gateway => {
+                    if is_trusted {
+                        self.deliver(step, payee, &offer);
+                    }
+                    return None;
+                }
+                Ok(Message::Card { party: payee, sealed }) if is_page => {
+                    return Some(PeerMessage::Posted(MailboxRequest::Card { payee, sealed }));
+                }
+                Ok(Message::Card { party: payer, sealed }) if is_box => {
+                    return Some(PeerMessage::Card { payer, sealed });
                 }
                 Ok(Message::Post { payee, offer }) if is_page => {
                     return Some(PeerMessage::Posted(MailboxRequest::Payment { payee, offer }));
@@ -180,6 +236,9 @@ impl Links {
         // The crowd finds a link by the key that it had when it stepped back.
         let Some(mut link) = self.links.remove(&id) else { return true };
         link.proven = Some(author);
+        if !link.is_box() && self.gateway.is_none() {
+            self.neighbours.met(step.now(), author);
+        }
         self.put_in_front(step, replica, id, link);
         step.event(Event::LinkProved { link: id, author });
         true
@@ -222,7 +281,7 @@ impl Links {
         let closes =
             self.links.get_mut(&id).is_some_and(|link| link.misbehaviour.count(step.now_ms));
         if closes {
-            self.links.remove(&id);
+            self.links.close(&id);
             step.say(Output::CloseLink { link: id, reason: CloseReason::Misbehaviour });
         }
     }
@@ -231,6 +290,13 @@ impl Links {
     pub(crate) fn say(&self, step: &mut Step<'_>, id: LinkId, message: &Message) {
         if self.links.get(&id).is_some() {
             step.send(id, Payload::Message(message.encode()));
+        }
+    }
+
+    /// Says something on the links whose peer has proved this key.
+    pub(crate) fn say_to(&self, step: &mut Step<'_>, peer: AuthorId, message: &[u8]) {
+        for id in self.links.proved_by(peer) {
+            step.send(id, Payload::Message(message.to_vec()));
         }
     }
 

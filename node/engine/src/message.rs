@@ -2,15 +2,16 @@
 //! for sync sessions.
 //!
 //! Mailbox messages and courier parcels pass only between a web wallet and a box, so older releases
-//! never receive them.
+//! never receive them. Tags 23 to 25 go only to a peer that has announced alert sync.
 
-use crate::limits::MESSAGE_BYTES_MAX;
+use crate::limits::{MESSAGE_BYTES_MAX, WATCHED_PER_MESSAGE_MAX};
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::codec::{self, DecodeError, List};
-use hundi_ledger::id::{AuthorId, Hash, Signature};
+use hundi_ledger::id::{AuthorId, BankNumber, Hash, Serial, Signature};
 use hundi_ledger::limits::ITEM_BYTES_MAX;
 use hundi_ledger::offer::Offer;
+use hundi_ledger::seal::card::SEALED_BYTES;
 use hundi_ledger::verdict::payee::DeferReason;
 
 const TAG_OFFER: u8 = 16;
@@ -20,6 +21,9 @@ const TAG_POST: u8 = 19;
 const TAG_ANSWERED: u8 = 20;
 pub(crate) const TAG_PARCEL_ITEM: u8 = 21;
 pub(crate) const TAG_PARCEL_END: u8 = 22;
+const TAG_WATCH: u8 = 23;
+const TAG_GATEWAY_PROOF: u8 = 24;
+const TAG_CARD: u8 = 25;
 
 /// The tag of a session's opening message.
 pub(crate) const TAG_SYNC_OPEN: u8 = 1;
@@ -55,6 +59,22 @@ pub(crate) struct PaymentAck {
     pub(crate) is_refusal: bool,
 }
 
+/// A key whose grants the sender wants.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub(crate) struct Watched {
+    pub(crate) author: AuthorId,
+    /// The highest serial that the sender holds; none if it lacks the enrolment grant.
+    pub(crate) held: Option<Serial>,
+}
+
+/// That the sender holds a bank's settle key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub(crate) struct GatewayProof {
+    pub(crate) bank: BankNumber,
+    pub(crate) certificate: u16,
+    pub(crate) signature: Signature,
+}
+
 #[allow(clippy::large_enum_variant)] // Short-lived.
 pub(crate) enum Message {
     Offer(Offer),
@@ -71,6 +91,13 @@ pub(crate) enum Message {
     /// That was all. From a courier it asks for the parcel.
     ParcelEnd {
         payments: u32,
+    },
+    Watch(List<Watched, WATCHED_PER_MESSAGE_MAX>),
+    GatewayProof(GatewayProof),
+    /// A payer's sealed card. A page names the payee, and a box names the payer.
+    Card {
+        party: AuthorId,
+        sealed: [u8; SEALED_BYTES],
     },
 }
 
@@ -90,6 +117,12 @@ impl Message {
             TAG_PARCEL_END => {
                 Message::ParcelEnd { payments: codec::decode(rest, MESSAGE_BYTES_MAX)? }
             }
+            TAG_WATCH => Message::Watch(codec::decode(rest, MESSAGE_BYTES_MAX)?),
+            TAG_GATEWAY_PROOF => Message::GatewayProof(codec::decode(rest, MESSAGE_BYTES_MAX)?),
+            TAG_CARD => {
+                let (party, sealed) = codec::decode(rest, MESSAGE_BYTES_MAX)?;
+                Message::Card { party, sealed }
+            }
             other => return Err(DecodeError::Tag(other)),
         })
     }
@@ -103,6 +136,9 @@ impl Message {
             Message::Answered(said) => (TAG_ANSWERED, codec::encode(said)),
             Message::ParcelItem(item) => (TAG_PARCEL_ITEM, codec::encode(item)),
             Message::ParcelEnd { payments } => (TAG_PARCEL_END, codec::encode(payments)),
+            Message::Watch(watched) => (TAG_WATCH, codec::encode(watched)),
+            Message::GatewayProof(proof) => (TAG_GATEWAY_PROOF, codec::encode(proof)),
+            Message::Card { party, sealed } => (TAG_CARD, codec::encode(&(party, sealed))),
         };
         let mut bytes = alloc::vec![tag];
         bytes.extend_from_slice(&rest);

@@ -6,11 +6,13 @@
 
 use crate::engine::Engine;
 use crate::limits::PARCEL_BYTES_MAX;
+use crate::links::{entitles, newer_grants};
 use crate::message::{Message, TAG_PARCEL_END, TAG_PARCEL_ITEM};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use hundi_ledger::codec::List;
-use hundi_ledger::id::{AuthorId, Hash, Serial};
+use hundi_ledger::id::{AuthorId, Hash};
+use hundi_ledger::record::entry::Header;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::{Key, Shelf};
 use hundi_ledger::trust::Trust;
@@ -63,21 +65,35 @@ impl ParcelReceiver {
     }
 }
 
-/// Whom a parcel is about, and with which entries. Grants have names, so nobody counts of whom it has nothing that is signed.
+/// The authors that a parcel has a genuine item of, with the ids and headers of their entries.
 #[derive(Clone, Debug, Default)]
-pub struct ParcelSubjects(BTreeMap<AuthorId, BTreeSet<Hash>>);
+pub struct ParcelSubjects(BTreeMap<AuthorId, Subject>);
+
+#[derive(Clone, Debug, Default)]
+struct Subject {
+    entries: BTreeSet<Hash>,
+    /// The verified entry with the highest serial, and so the last grant to lapse.
+    newest: Option<(Hash, Header)>,
+}
 
 impl ParcelSubjects {
-    /// Reads a parcel. It verifies one signature for each author, unless that one fails.
+    /// Reads a parcel. It verifies only as many signatures as it takes to trust each author's items.
     pub fn read(trust: &Trust, items: &[Vec<u8>]) -> Self {
-        let mut about: BTreeMap<AuthorId, BTreeSet<Hash>> = BTreeMap::new();
+        let mut about: BTreeMap<AuthorId, Subject> = BTreeMap::new();
         for item in items.iter().filter_map(|it| Item::decode(&trust.network().id(), it).ok()) {
-            let key = Key::of(&item);
-            let Some(author) = key.author() else { continue };
-            if about.contains_key(&author) || trust.verify(item).is_ok() {
-                let entries = about.entry(author).or_default();
-                if let Key::Entry(_, id) = key {
-                    entries.insert(id);
+            let Some(author) = Key::of(&item).author() else { continue };
+            let entry = match &item {
+                Item::Entry(entry) => Some((entry.id(), entry.header().clone())),
+                _ => None,
+            };
+            let serial = |it: &Option<(Hash, Header)>| it.as_ref().map(|(_, header)| header.serial);
+            let is_covered =
+                about.get(&author).is_some_and(|it| serial(&it.newest) >= serial(&entry));
+            if is_covered || trust.verify(item).is_ok() {
+                let subject = about.entry(author).or_default();
+                subject.entries.extend(entry.as_ref().map(|(id, _)| *id));
+                if !is_covered {
+                    subject.newest = entry;
                 }
             }
         }
@@ -88,25 +104,27 @@ impl ParcelSubjects {
 impl Engine {
     /// Whether banks have decided all entries of a parcel. `shelf` as in [`Engine::handle`].
     pub fn has_answers(&self, about: &ParcelSubjects, shelf: &dyn Shelf) -> bool {
-        about.0.iter().all(|(id, entries)| {
+        about.0.iter().all(|(id, Subject { entries, .. })| {
             let author = self.author(id, shelf);
             author.is_none_or(|author| author.entries().all(|it| !entries.contains(&it.id)))
         })
     }
 
-    /// What a courier brings back: the newest that banks have signed of themselves, and of everybody whom the parcel is about.
+    /// What a courier brings back: the banks' own records, the grants and evidence of everybody whom
+    /// the parcel is about, and the checkpoints of those whose entries it hands in.
     pub fn answers(&self, about: &ParcelSubjects, shelf: &dyn Shelf) -> Vec<Vec<u8>> {
         let (replica, view) = (self.replica(), self.view(shelf));
         let trust = replica.trust();
         let mut keys: Vec<Key> =
             trust.certificates().map(|held| Key::Certificate(held.bank, held.number)).collect();
-        for id in about.0.keys() {
+        for (id, subject) in &about.0 {
             let Some(author) = self.author(id, shelf) else { continue };
-            let now = replica.bank_time(id.bank);
-            let grants =
-                author.grants().filter(|it| it.serial == Serial::ENROLMENT || now <= it.expiry);
-            keys.extend(grants.map(|grant| Key::Grant(*id, grant.serial)));
-            keys.extend([Key::Checkpoint(*id), Key::Freeze(*id), Key::Proof(*id)]);
+            keys.extend(newer_grants(replica, author, None));
+            let is_entitled = subject.newest.as_ref().is_some_and(|(entry, header)| {
+                entitles(replica, author, header, author.entries().any(|it| it.id == *entry))
+            });
+            keys.extend(is_entitled.then_some(Key::Checkpoint(*id)));
+            keys.extend([Key::Freeze(*id), Key::Proof(*id)]);
         }
         // The time comes last, so that nothing lapses before its outcome.
         keys.extend(trust.network().definition().banks.iter().map(|it| Key::Bulletin(it.number)));

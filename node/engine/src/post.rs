@@ -5,6 +5,7 @@
 //! *letter*) until the payee has responded and the bank has decided it. Each wallet receives only
 //! the items that concern it.
 
+mod cards;
 mod letters;
 mod pack;
 mod villagers;
@@ -12,7 +13,7 @@ mod villagers;
 use crate::error::LoadError;
 use crate::input::{LinkId, Source};
 use crate::limits::{LETTER_KEPT_S, LETTER_TO_WHOMEVER_KEPT_S};
-use crate::links::Links;
+use crate::links::{Links, alert_grant};
 use crate::message::{Message, PaymentAck, Reply};
 use crate::offer;
 use crate::output::Payload;
@@ -20,13 +21,15 @@ use crate::step::Step;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
+use cards::SealedCards;
 use hundi_ledger::codec::{self, List};
-use hundi_ledger::id::{AuthorId, Hash, Serial};
+use hundi_ledger::id::{AuthorId, Hash};
 use hundi_ledger::record::Verified;
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::entry::{Entry, SignedHeader};
 use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::{Key, Replica, Shelf};
+use hundi_ledger::seal::card::SEALED_BYTES;
 use hundi_ledger::verdict::payee::DeferReason;
 use letters::{Address, Letter, Letters, Payment};
 use villagers::RecentUsers;
@@ -40,6 +43,7 @@ pub(crate) struct MailboxContext<'a, 's> {
 
 pub(crate) struct Mailbox {
     letters: Letters,
+    cards: SealedCards,
     villagers: RecentUsers,
 }
 
@@ -60,7 +64,34 @@ where
 impl Mailbox {
     /// Takes what a box has kept out of the stored state.
     pub(crate) fn take(state: &mut Vec<(Vec<u8>, Vec<u8>)>) -> Result<Self, LoadError> {
-        Ok(Self { letters: Letters::take(state)?, villagers: RecentUsers::take(state)? })
+        Ok(Self {
+            letters: Letters::take(state)?,
+            cards: SealedCards::take(state)?,
+            villagers: RecentUsers::take(state)?,
+        })
+    }
+
+    pub(crate) fn villagers(&self) -> impl Iterator<Item = AuthorId> + Clone {
+        self.villagers.iter()
+    }
+
+    /// Passes a payer's sealed card to the payee, and keeps it while a payment waits for that payee.
+    pub(crate) fn card(
+        &mut self,
+        round: &mut MailboxContext<'_, '_>,
+        (payer, payee): (AuthorId, AuthorId),
+        sealed: [u8; SEALED_BYTES],
+    ) {
+        let letters = self.letters.of(&payer);
+        if !letters.into_iter().any(|(address, _)| address.payee == Some(payee)) {
+            return;
+        }
+        for page in round.pages_of(|author| author == payee) {
+            round.links.say_if_known(round.step, page, &Message::Card { party: payer, sealed });
+        }
+        if self.letters.is_waiting(&payer, &payee) {
+            self.cards.put(round.step, (payer, payee), sealed);
+        }
     }
 
     /// Payments whose payees have not come for them.
@@ -108,9 +139,17 @@ impl Mailbox {
         let now = round.now();
         self.villagers.note(round.step, villager, now);
         let own = self.letters.iter().filter(|(it, _)| it.payee.is_none_or(|it| it == villager));
-        for payment in own.filter_map(|(_, letter)| letter.payment.as_ref()) {
-            if let Some(offer) = round.offer(payment) {
-                round.links.say(round.step, link, &offer);
+        for (Address { payer, .. }, letter) in own {
+            let Some(offer) = letter.payment.as_ref().and_then(|it| round.offer(it)) else {
+                continue;
+            };
+            round.links.say(round.step, link, &offer);
+            if let Some(sealed) = self.cards.get(&(*payer, villager)) {
+                round.links.say_if_known(
+                    round.step,
+                    link,
+                    &Message::Card { party: *payer, sealed },
+                );
             }
         }
     }
@@ -180,8 +219,8 @@ impl Mailbox {
         let pages = pages.map(|page| page.link).filter(|page| source.link() != Some(*page));
         for page in pages.collect::<Vec<_>>() {
             // A page takes a warning only about somebody whom it knows.
-            if let Key::Freeze(author) | Key::Proof(author) = key {
-                round.step.send(page, Payload::Item(Key::Grant(author, Serial::ENROLMENT)));
+            if let Some(grant) = alert_grant(round.replica, &key) {
+                round.step.send(page, Payload::Item(grant));
             }
             round.step.send(page, Payload::Item(key));
         }
@@ -209,6 +248,7 @@ impl Mailbox {
         for address in gone.collect::<Vec<_>>() {
             self.letters.remove(round.step, &address);
         }
+        self.cards.retain(round.step, |(payer, payee)| self.letters.is_waiting(payer, payee));
     }
 }
 

@@ -17,6 +17,17 @@ fn challenge(
     Hash(*hasher.finalize().as_bytes())
 }
 
+/// What a gateway signs with its settle key, as the end of the link that is (or is not) the initiator.
+pub(crate) fn gateway_challenge(
+    network: &NetworkId,
+    handshake_hash: &[u8; 32],
+    initiator: bool,
+) -> Hash {
+    let mut hasher = blake3::Hasher::new_derive_key("hundi v1 gateway proof");
+    hasher.update(&network.0).update(handshake_hash).update(&[u8::from(initiator)]);
+    Hash(*hasher.finalize().as_bytes())
+}
+
 /// Signs as the end of the link that is (or is not) the initiator.
 pub(crate) fn sign(
     network: &NetworkId,

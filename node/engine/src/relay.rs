@@ -117,6 +117,11 @@ impl Relay {
         let _forgotten = self.replica.forget_receipt(signer, id);
     }
 
+    /// Deletes the grants that reveal an author's name.
+    pub(crate) fn forget_names(&mut self, step: &mut Step<'_>, author: AuthorId) {
+        self.replica.forget_names(author, step).into_iter().for_each(|change| step.change(change));
+    }
+
     /// A header that came with an entry, if its signature holds.
     pub(crate) fn verify_header(&mut self, header: SignedHeader) -> Option<Verified<SignedHeader>> {
         header.verify_with(&self.replica.network(), &mut self.verifier).ok()

@@ -3,6 +3,7 @@
 //! At the end of the call the writes become one atomic persist. Outputs wait for it, or for the
 //! previous persist if nothing was written, so the engine never reveals state that is not durable.
 
+use crate::caps::Cap;
 use crate::input::LinkId;
 use crate::output::{Answer, Event, Output, Payload, Write};
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -97,6 +98,8 @@ pub(crate) struct Step<'a> {
     last: u64,
     writes: Vec<Write>,
     outputs: Vec<Output>,
+    /// The limits that this call has reached.
+    pub(crate) caps: Vec<Cap>,
 }
 
 impl<'a> Step<'a> {
@@ -109,13 +112,17 @@ impl<'a> Step<'a> {
         stored: StoreOverlay,
         last: u64,
     ) -> Self {
-        let (writes, outputs) = (Vec::new(), Vec::new());
-        Self { now_ms, entropy, draws: 0, network, shelf, stored, last, writes, outputs }
+        let (writes, outputs, caps) = Default::default();
+        Self { now_ms, entropy, draws: 0, network, shelf, stored, last, writes, outputs, caps }
     }
 
     /// Unix seconds.
     pub(crate) fn now(&self) -> u32 {
         u32::try_from(self.now_ms / 1000).unwrap_or(u32::MAX)
+    }
+
+    pub(crate) fn reached(&mut self, cap: Cap) {
+        self.caps.push(cap);
     }
 
     /// Fresh bytes, other ones at every call.

@@ -16,6 +16,7 @@ mod evidence;
 mod held;
 mod judge;
 mod load;
+mod names;
 mod offer;
 mod parts;
 mod pay;
@@ -34,7 +35,7 @@ mod village;
 pub use crate::error::{PayError, RefundError, RequestError, SignError, WalletUnavailable};
 pub use crate::payment::{PaymentState, Purpose};
 pub(crate) use errand::WalletEffect;
-pub(crate) use query::name;
+pub(crate) use names::named_grant;
 pub use query::{Balance, GrantView, PaymentAssurance, PaymentView};
 pub(crate) use receive::EntryRelevance;
 
@@ -55,6 +56,7 @@ use hundi_ledger::replica::Key;
 use hundi_ledger::seal::shared::SharedSecrets;
 use hundi_ledger::seal::{ContentKey, DecryptedBody, SealingSecret};
 use hundi_ledger::sign::SecretKey;
+use names::Names;
 use parts::Sale;
 use record::{OpenRequest, Record};
 
@@ -124,6 +126,7 @@ pub(crate) struct Wallet {
     receipts_done: BTreeSet<Hash>,
     /// The last checkpoints that came on links, held or older.
     told: VecDeque<Signed<Checkpoint>>,
+    names: Names,
     shared: SharedSecrets,
     /// Content keys of open payments of our own, to read receipts with.
     content: BTreeMap<Hash, ContentKey>,
@@ -154,6 +157,7 @@ impl Wallet {
             receipts: BTreeSet::new(),
             receipts_done: BTreeSet::new(),
             told: VecDeque::new(),
+            names: Names::default(),
             shared: SharedSecrets::new(SHARED_SECRETS_MAX),
             content: BTreeMap::new(),
             errands: Vec::new(),
@@ -218,6 +222,7 @@ impl Wallet {
 
     /// Takes a record into the indices, new or changed.
     fn index(&mut self, record: Record) {
+        record.party.iter().for_each(|party| self.names.add_party(party.author));
         if let Purpose::Refund { original } = record.purpose {
             self.refunds.entry(original).or_default().insert(record.id);
         }

@@ -210,9 +210,7 @@ fn read_link(engine: &Engine, link: &str) -> Result<named::NamedRequest, Refusal
 /// A request as a link to the payee's bank, where the payer's phone finds its wallet. It says what the bank calls the
 /// payee, if that may be shown.
 pub fn link(engine: &Engine, shelf: &dyn Shelf, request: &PaymentRequest, origin: &str) -> String {
-    let known = engine.author(&request.payee, shelf);
-    let named = known.and_then(|known| known.grants().rev().find(|it| it.display_name.is_some()));
-    let text = named.and_then(|grant| request.to_named(grant));
+    let text = engine.name_record(&request.payee, shelf).and_then(|card| request.to_named(&card));
     // A request with a name has no hints, and earlier pages read only what is behind `#`.
     let session = request.hints.iter().find_map(|hint| hint.strip_prefix(BLE_HINT));
     let session = session.map(|session| format!("{BLE_PARAMETER}{session}"));

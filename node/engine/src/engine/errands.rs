@@ -6,8 +6,10 @@ use crate::input::Source;
 use crate::message::Message;
 use crate::step::Step;
 use crate::wallet::{Wallet, WalletEffect, WalletUnavailable};
+use hundi_ledger::id::AuthorId;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::{Key, Replica};
+use hundi_ledger::sync::TAG_ITEM;
 
 impl Engine {
     /// Lets the wallet do something, if there is one.
@@ -18,6 +20,7 @@ impl Engine {
     ) -> Option<T> {
         let wallet = self.wallet.as_mut()?;
         let done = act(wallet, step, self.relay.replica());
+        wallet.keep_names(step, self.relay.replica());
         for errand in wallet.take_errands() {
             self.run(step, errand);
         }
@@ -45,6 +48,14 @@ impl Engine {
         wallet.open_entry(self.relay.replica(), step, &entry).is_some()
     }
 
+    /// Sends this device's card on the links whose peer has proved to be a payee of its open payments.
+    pub(super) fn show_card(&self, step: &mut Step<'_>, payee: AuthorId) {
+        let wallet = self.wallet.as_ref().filter(|wallet| wallet.is_paying(&payee));
+        if let Some(card) = wallet.and_then(Wallet::own_card) {
+            self.links.say_to(step, payee, &[&[TAG_ITEM], &card[..]].concat());
+        }
+    }
+
     fn run(&mut self, step: &mut Step<'_>, errand: WalletEffect) {
         match errand {
             WalletEffect::Carry { key, item, bytes, source } => {
@@ -63,6 +74,9 @@ impl Engine {
                     self.links.say_to_all(step, &offer);
                 }
                 self.post_at_boxes(step, &id);
+                if let Some(payee) = self.wallet.as_ref().and_then(|wallet| wallet.payee_of(&id)) {
+                    self.show_card(step, payee);
+                }
             }
             WalletEffect::Answered(id) => self.tell_boxes_of(step, &id),
             WalletEffect::Reply { link, reply } => {

@@ -5,10 +5,11 @@ use super::Engine;
 use super::take::OfferContext;
 use crate::input::{LinkId, LinkKind, Source};
 use crate::links::{Link, PeerMessage};
+use crate::mesh_state::MeshState;
 use crate::message::Message;
 use crate::output::{Payload, Published};
+use crate::post::Mailbox;
 use crate::step::Step;
-use crate::wallet::Wallet;
 use alloc::vec::Vec;
 use hundi_ledger::offer::Offer;
 use hundi_ledger::record::item::Item;
@@ -24,6 +25,9 @@ impl Engine {
         initiator: bool,
         kind: LinkKind,
     ) {
+        // A gateway pushes on each link through its filter, and never gossips.
+        let is_gossip = kind == LinkKind::Gossip;
+        let kind = if is_gossip && self.links.filters() { LinkKind::Mesh } else { kind };
         let link = Link::new(step.now_ms, handshake_hash, initiator, kind);
         if !self.links.up(step, self.relay.replica(), id, link) || kind == LinkKind::Payment {
             return;
@@ -42,6 +46,7 @@ impl Engine {
 
     pub(super) fn start_session(&mut self, step: &mut Step<'_>, id: LinkId) {
         let outs = self.links.start_session(step, self.relay.replica(), id);
+        self.choose_offers(step, id);
         self.go_on(step, id, outs);
     }
 
@@ -67,6 +72,14 @@ impl Engine {
             }
             Some(PeerMessage::Offer(offer)) => self.hear_offer(step, id, offer),
             Some(PeerMessage::Posted(posted)) => self.hear_page(step, id, posted),
+            Some(PeerMessage::Proved(author)) => {
+                self.show_card(step, author);
+                self.watch_neighbours(step);
+            }
+            Some(PeerMessage::Card { payer, sealed }) => {
+                let card = self.wallet.as_ref().and_then(|it| it.open_card(&payer, &sealed));
+                card.into_iter().for_each(|card| _ = self.take(step, &card, Source::Local));
+            }
             Some(PeerMessage::NotNow { entry, reason }) => {
                 self.with_wallet(step, |wallet, step, replica| {
                     wallet.not_now_arrived(step, replica, &entry, reason);
@@ -77,6 +90,19 @@ impl Engine {
             }
             None | Some(PeerMessage::PassedOver { .. }) => {}
         }
+        self.choose_offers(step, id);
+    }
+
+    /// Tells a session with a gateway what to hand in, as soon as it is known to be one.
+    fn choose_offers(&mut self, step: &mut Step<'_>, id: LinkId) {
+        if self.links.awaits_choice(id) {
+            self.links.choose(step, self.relay.replica(), id, &self.own_keys());
+        }
+    }
+
+    fn watch_neighbours(&mut self, step: &mut Step<'_>) {
+        let villagers = self.post.iter().flat_map(Mailbox::villagers);
+        self.links.watch_neighbours(step, self.relay.replica(), villagers);
     }
 
     /// Does what follows in a session.
@@ -101,6 +127,11 @@ impl Engine {
     /// The wallet hears what the peer carries, pushes what no session does, and may ask for its next grant.
     fn session_done(&mut self, step: &mut Step<'_>, id: LinkId, in_sync: bool) {
         let (replica, was_met) = (self.relay.replica(), self.links.is_met(id));
+        let own_bank = self.own_author().filter(|_| in_sync).map(|own| own.bank);
+        if let Some(bank) = own_bank.filter(|_| self.links.has_all_alerts(replica, id)) {
+            let alerts_as_of = Some(replica.bank_time(bank)).filter(|time| *time > 0);
+            self.mesh_state.update(step, MeshState { alerts_as_of, ..self.mesh_state });
+        }
         let compared = self.links.session_done(step, replica, id, in_sync);
         let peer = self.links.proven_peer(replica, id);
         if let (Some(compared), Some(peer)) = (compared, peer) {
@@ -108,8 +139,10 @@ impl Engine {
                 wallet.all_carried(step, replica, peer, compared);
             });
         }
-        let own = self.wallet.iter().flat_map(Wallet::own_keys).collect();
-        self.links.push(step, self.relay.replica(), id, &own);
+        self.links.push(step, self.relay.replica(), id, &self.own_keys());
+        if self.links.is_scoped_to_self(id) {
+            self.watch_neighbours(step);
+        }
         if !was_met {
             self.village_meets(step, id);
         }
@@ -118,6 +151,7 @@ impl Engine {
     }
 
     fn take_from(&mut self, step: &mut Step<'_>, id: LinkId, item: &[u8]) {
+        self.links.charge_download(step.now(), id, item);
         let published = self.take(step, item, Source::Link(id));
         self.links.judge(step, self.relay.replica(), id, published);
     }

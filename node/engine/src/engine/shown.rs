@@ -4,12 +4,14 @@ use super::Engine;
 use crate::links::Peer;
 use crate::post::Mailbox;
 use crate::step::View;
-use crate::wallet::{Balance, PaymentView, Wallet, name};
+use crate::wallet::{Balance, PaymentView, Wallet, named_grant};
 use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
 use hundi_ledger::id::{AuthorId, Hash, NetworkId, RequestId};
 use hundi_ledger::money::Amount;
+use hundi_ledger::record::Signed;
+use hundi_ledger::record::grant::Grant;
 use hundi_ledger::replica::author::Author;
 use hundi_ledger::replica::{Key, Replica, Shelf};
 
@@ -165,7 +167,15 @@ impl Engine {
 
     /// The name of an author, as its bank has verified it.
     pub fn name_of(&self, author: &AuthorId, shelf: &dyn Shelf) -> Option<String> {
-        name(self.replica(), &self.view(shelf), author)
+        self.name_record(author, shelf)?.display_name.as_deref().map(String::from)
+    }
+
+    /// The card, or grant of an earlier release, in which an author's bank has signed its name.
+    pub fn name_record(&self, author: &AuthorId, shelf: &dyn Shelf) -> Option<Signed<Grant>> {
+        match &self.wallet {
+            Some(wallet) => wallet.name_record(self.replica(), &self.view(shelf), author),
+            None => named_grant(self.replica(), &self.view(shelf), author),
+        }
     }
 
     /// The entries that this device keeps although the bank has decided them: its own, and those that pay it, until
@@ -178,7 +188,7 @@ impl Engine {
     /// the first one on a [`crate::LinkKind::Payment`]. It may leave when everything given out before is
     /// durable.
     pub fn offer_of(&self, id: &Hash, shelf: &dyn Shelf) -> Option<Vec<u8>> {
-        self.offer(&self.view(shelf), id)
+        self.wallet.as_ref()?.private_offer_of(self.replica(), &self.view(shelf), id)
     }
 
     pub(super) fn offer(&self, shelf: &dyn Shelf, id: &Hash) -> Option<Vec<u8>> {

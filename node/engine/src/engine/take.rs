@@ -2,12 +2,14 @@
 //! stores it, the links forward it if it is new, and the wallet is notified.
 
 use super::Engine;
+use crate::caps::Cap;
 use crate::input::{LinkId, Source};
 use crate::output::{Event, Published};
 use crate::step::Step;
 use crate::wallet::{EntryRelevance, PendingPayment};
 use alloc::vec::Vec;
 use hundi_ledger::record::entry::{Entry, SignedHeader};
+use hundi_ledger::record::grant::Grant;
 use hundi_ledger::record::item::{Item, Subject};
 use hundi_ledger::record::receipt::Receipt;
 use hundi_ledger::record::{Signed, Verified};
@@ -42,9 +44,24 @@ impl Engine {
         let taken = match item {
             Item::Entry(entry) => self.take_entry(step, entry, how, source),
             Item::Receipt(receipt) => self.take_receipt(step, receipt, source),
+            Item::Grant(card) if card.is_private() => Err(self.take_card(step, card)),
             record => self.take_record(step, record, source),
         };
         taken.map_or_else(|published| published, Published::from)
+    }
+
+    /// Gives the wallet a name, which is neither held nor forwarded.
+    fn take_card(&mut self, step: &mut Step<'_>, card: Signed<Grant>) -> Published {
+        if self.wallet.is_none() {
+            return Published::Known;
+        }
+        if let Err(published) = self.relay.verify_record(Item::Grant(card.clone()), step) {
+            return published;
+        }
+        if self.relay.replica().trust().honours(&*card) {
+            self.with_wallet(step, |wallet, step, _| wallet.take_card(step, card));
+        }
+        Published::Known
     }
 
     /// Takes a bank's record or a proof. Returns what the replica says, or why it was not asked.
@@ -109,6 +126,11 @@ impl Engine {
         });
         let sight = sight.unwrap_or_default();
         let is_wanted = matches!(sight, EntryRelevance::Foreign | EntryRelevance::Paid(_));
+        if let Some(link) = source.link().filter(|_| is_known && self.links.filters()) {
+            let replica = self.relay.replica();
+            let is_in_core = !replica.is_cached(&Key::entry(entry.header().author, entry.id()));
+            self.links.handed_in(step, replica, link, (entry.header(), is_in_core));
+        }
         if matches!(sight, EntryRelevance::Answered) || is_known && !is_wanted && !how.offered {
             return Err(Published::Known);
         }
@@ -120,6 +142,16 @@ impl Engine {
             Some(status) => (status, false),
             None => self.apply(step, VerifiedItem::Entry(entry.clone()), source),
         };
+        if status == Status::BeyondWindow {
+            step.reached(Cap::CarryWindow);
+        }
+        if let Some(link) = source.link().filter(|_| !is_known && self.links.filters()) {
+            let (replica, is_undecided) = (self.relay.replica(), status == Status::Stored);
+            self.links.handed_in(step, replica, link, (entry.header(), is_undecided));
+            if status.is_new() {
+                self.links.deliver_unaddressed(step, replica, link, &entry);
+            }
+        }
         if self.config.intake && !is_known && !status.is_new() {
             step.event(Event::Intake { bytes: Item::Entry((*entry).clone()).encode() });
         }

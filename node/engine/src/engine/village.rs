@@ -34,7 +34,7 @@ impl Engine {
             && let Some(wallet) = &self.wallet
         {
             for message in wallet.for_a_box(self.relay.replica(), step) {
-                self.links.say(step, link, &message);
+                self.links.say_if_known(step, link, &message);
             }
         }
         if let Some(villager) = self.page_at(link) {
@@ -59,7 +59,10 @@ impl Engine {
             (MailboxRequest::Answered(said), Some(payee)) => {
                 self.with_post(step, |post, round| post.answered(round, payee, said));
             }
-            (MailboxRequest::Answered(_), None) => {}
+            (MailboxRequest::Card { payee, sealed }, Some(payer)) => {
+                self.with_post(step, |post, round| post.card(round, (payer, payee), sealed));
+            }
+            (MailboxRequest::Answered(_) | MailboxRequest::Card { .. }, None) => {}
             (MailboxRequest::Courier, _) => {
                 let round = &mut MailboxContext {
                     step,
@@ -79,6 +82,12 @@ impl Engine {
             if let Some(id) = self.wallet.as_mut().and_then(|wallet| wallet.is_payee_of(&offer)) {
                 self.take_offer(step, link, &offer);
                 self.tell_boxes_of(step, &id);
+            }
+        } else if self.links.is_scoped_to_self(link) {
+            // A gateway passes on payments from other banks. The next session asks for the outcome.
+            if self.wallet.as_mut().and_then(|wallet| wallet.is_payee_of(&offer)).is_some() {
+                self.take_offer(step, link, &offer);
+                self.links.answer_soon(step.now_ms, link);
             }
         } else if matches!(self.take_offer(step, link, &offer), Published::Taken | Published::Known)
             && self.post.is_some()
@@ -114,8 +123,8 @@ impl Engine {
     /// Posts a payment of this device at every box around.
     pub(super) fn post_at_boxes(&mut self, step: &mut Step<'_>, id: &Hash) {
         for link in self.links.boxes() {
-            let post = self.wallet.as_ref().and_then(|it| it.post(self.relay.replica(), step, id));
-            post.iter().for_each(|post| self.links.say(step, link, post));
+            let post = self.wallet.as_ref().map(|it| it.post(self.relay.replica(), step, id));
+            post.iter().flatten().for_each(|message| self.links.say_if_known(step, link, message));
         }
     }
 

@@ -6,6 +6,7 @@
 //! a payment is therefore independent of the number of phones.
 
 use super::{Link, Links};
+use crate::caps::Cap;
 use crate::input::{LinkId, LinkKind};
 use crate::limits::CROWD_STRANGERS_MAX;
 use crate::output::{CloseReason, Output};
@@ -25,6 +26,8 @@ pub(super) struct LinkTable {
     keys: BTreeSet<(AuthorId, LinkId)>,
     /// Who of the crowd goes first: it has no certified key, or a newer link.
     strangers: BTreeSet<LinkId>,
+    /// The authors that each link follows.
+    pub(super) followers: BTreeSet<(AuthorId, LinkId)>,
 }
 
 impl LinkTable {
@@ -53,20 +56,43 @@ impl LinkTable {
         Some(link)
     }
 
+    /// Removes a link for good.
+    pub(super) fn close(&mut self, id: &LinkId) {
+        for author in self.remove(id).iter().flat_map(|link| link.follows.keys()) {
+            self.followers.remove(&(*author, *id));
+        }
+    }
+
+    /// The links whose peer has proved this key.
+    pub(super) fn proved_by(&self, author: AuthorId) -> Vec<LinkId> {
+        let front = self.front.iter().filter(|(_, link)| link.proven == Some(author));
+        front.map(|(id, _)| *id).chain(self.of(author)).collect()
+    }
+
     /// Who of the crowd is to hear of an item at once.
     pub(super) fn concerned(&self, key: &Key) -> Vec<LinkId> {
         match key {
             Key::Certificate(..) | Key::Bulletin(_) | Key::Freeze(_) | Key::Proof(_) => {
                 self.crowd.keys().copied().collect()
             }
-            Key::Grant(author, _) | Key::Checkpoint(author) => self.of(*author).collect(),
+            Key::Grant(author, _) | Key::Checkpoint(author) => {
+                let following = links_of(&self.followers, *author);
+                self.of(*author).chain(following.filter(|id| self.crowd.contains_key(id))).collect()
+            }
             Key::Receipt(..) | Key::Entry(..) => Vec::new(),
         }
     }
 
     fn of(&self, author: AuthorId) -> impl Iterator<Item = LinkId> {
-        self.keys.range((author, LinkId(0))..=(author, LinkId(u64::MAX))).map(|(_, id)| *id)
+        links_of(&self.keys, author)
     }
+}
+
+fn links_of(
+    index: &BTreeSet<(AuthorId, LinkId)>,
+    author: AuthorId,
+) -> impl Iterator<Item = LinkId> {
+    index.range((author, LinkId(0))..=(author, LinkId(u64::MAX))).map(|(_, id)| *id)
 }
 
 impl Links {
@@ -104,7 +130,8 @@ impl Links {
             let Some(gone) = stranger.or_else(|| self.links.crowd.keys().next().copied()) else {
                 return;
             };
-            self.links.remove(&gone);
+            self.links.close(&gone);
+            step.reached(Cap::Crowd);
             step.say(Output::CloseLink { link: gone, reason: CloseReason::TooManyLinks });
         }
     }

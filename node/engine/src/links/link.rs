@@ -1,13 +1,18 @@
 //! State of one open link.
 
+use super::access::Follow;
 use super::budget::{ComparisonBudget, Misbehaviour, UncertifiedPeerBudget};
 use super::news::NotificationProgress;
+use super::uplink::Carrying;
+use crate::control::LinkRole;
 use crate::input::LinkKind;
 use crate::limits::SYNC_STALL_MS;
-use alloc::collections::BTreeSet;
+use crate::message::Watched;
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::vec::Vec;
 use hundi_ledger::id::AuthorId;
 use hundi_ledger::replica::Key;
-use hundi_ledger::sync::Session;
+use hundi_ledger::sync::{PeerTraits, Session};
 
 pub(crate) struct Link {
     pub(super) handshake_hash: [u8; 32],
@@ -35,6 +40,24 @@ pub(crate) struct Link {
     pub(super) telling: NotificationProgress,
     /// When a parcel went on it last.
     pub(super) parcel_ms: Option<u64>,
+    pub(super) role: Option<LinkRole>,
+    /// What the peer said about itself in its last session.
+    pub(super) peer: Option<PeerTraits>,
+    /// The version of the alerts when the last session ended.
+    pub(super) alerts_sent: Option<u64>,
+    /// Whether an earlier gateway can convey its freezes only with its whole core.
+    pub(super) needs_whole_core: bool,
+    pub(super) carrying: Carrying,
+    pub(super) follows: BTreeMap<AuthorId, Follow>,
+    /// Requests for grants that the peer may not make yet.
+    pub(super) watches: Vec<Watched>,
+    /// Whether this gateway has proved its settle key here.
+    pub(super) is_gateway_proved: bool,
+    pub(super) session_began_ms: u64,
+    /// Items received in sessions since then.
+    pub(super) backlog_items: u64,
+    /// The earliest time for the next session with a filtered earlier release.
+    pub(super) paused_until_ms: u64,
 }
 
 impl Link {
@@ -64,6 +87,17 @@ impl Link {
             stranger_items: UncertifiedPeerBudget::new(now_ms),
             telling: NotificationProgress::default(),
             parcel_ms: None,
+            role: None,
+            peer: None,
+            alerts_sent: None,
+            needs_whole_core: false,
+            carrying: Carrying::default(),
+            follows: BTreeMap::new(),
+            watches: Vec::new(),
+            is_gateway_proved: false,
+            session_began_ms: now_ms,
+            backlog_items: 0,
+            paused_until_ms: 0,
         }
     }
 
@@ -71,7 +105,7 @@ impl Link {
     pub(super) fn end_session(&mut self) {
         if let Some(session) = self.session.take() {
             self.looks.spend(session.looks());
-            self.offered = session.into_offered();
+            self.offered.append(&mut session.into_offered());
         }
     }
 
@@ -85,7 +119,7 @@ impl Link {
     pub(super) fn due_ms(&self) -> u64 {
         match self.session {
             Some(_) => self.heard_ms.saturating_add(SYNC_STALL_MS),
-            None => self.next_sync_ms,
+            None => self.next_sync_ms.max(self.paused_until_ms),
         }
     }
 }

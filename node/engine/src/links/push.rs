@@ -1,6 +1,7 @@
 //! Unsolicited pushes of new items, and of this device's own items that sync sessions do not carry.
 
 use super::{Link, Links};
+use crate::caps::Cap;
 use crate::input::{LinkId, LinkKind, Source};
 use crate::limits::OWN_PUSHES_MAX;
 use crate::output::{Output, Payload};
@@ -34,13 +35,23 @@ impl Links {
         let targets = self.links.front.iter().filter(|(_, link)| hears(link)).map(|(id, _)| *id);
         let targets =
             targets.chain(self.links.concerned(&key)).filter(|id| source.link() != Some(*id));
-        for link in targets.collect::<Vec<LinkId>>() {
-            self.send_item(step, replica, link, key, is_own);
+        // A gateway needs no records back, other than this device's own.
+        let is_news = is_own || matches!(key, Key::Entry(..) | Key::Receipt(..) | Key::Proof(_));
+        let targets = targets.filter(|id| is_news || !self.is_scoped_to_self(*id));
+        let grant = alert_grant(replica, &key);
+        for id in targets.collect::<Vec<LinkId>>() {
+            let is_scoped = |link: &Link| link.peer.is_some_and(|peer| peer.is_scoped);
+            if let Some(grant) = grant
+                && (self.is_filtered(replica, id) || self.links.get(&id).is_some_and(is_scoped))
+            {
+                self.send_item(step, replica, id, grant, is_own);
+            }
+            self.send_item(step, replica, id, key, is_own);
         }
     }
 
-    /// Sends an item, unless it is somebody else's and the peer's budget is used up. Then it does not
-    /// count as offered there.
+    /// Sends an item, unless the peer may not read it, or it is somebody else's and a budget is used up.
+    /// In that case it does not count as offered there.
     pub(crate) fn send_item(
         &mut self,
         step: &mut Step<'_>,
@@ -49,10 +60,24 @@ impl Links {
         key: Key,
         is_own: bool,
     ) {
+        if !self.may_read(replica, id, &key) {
+            return;
+        }
+        let is_upload = self.is_scoped_to_self(id);
+        let is_affordable = !is_upload || self.prepare_upload(step, replica, id, (key, is_own));
         let others = matches!(key, Key::Entry(..) | Key::Receipt(..)) && !is_own;
         let stranger = others && self.proven_peer(replica, id).is_none();
+        // Anybody can claim to be a gateway, so only the driver's word lifts the rate limit.
         let Some(link) = self.links.get_mut(&id) else { return };
-        if stranger && !link.stranger_items.spend(step.now_ms) {
+        let is_limited = is_affordable
+            && stranger
+            && link.role.is_none()
+            && !link.stranger_items.spend(step.now_ms);
+        if is_limited {
+            step.reached(Cap::StrangerItems);
+            link.carrying.postpone(&key);
+        }
+        if is_limited || !is_affordable {
             if let Some(session) = &mut link.session {
                 session.not_sent(&key);
             }
@@ -96,5 +121,13 @@ impl Links {
         for link in self.links.front.values_mut() {
             link.pushed.retain(|key| key.author() != Some(*author));
         }
+    }
+}
+
+/// The grant that must precede a freeze or proof, for a peer that may not know its author.
+pub(crate) fn alert_grant(replica: &Replica, key: &Key) -> Option<Key> {
+    match key {
+        Key::Freeze(author) | Key::Proof(author) => replica.alert(author).next(),
+        _ => None,
     }
 }

@@ -1,18 +1,21 @@
 //! Sync session scheduling, budgets and result handling.
 
 use super::{Link, Links, PeerMessage};
+use crate::caps::Cap;
 use crate::input::{LinkId, LinkKind};
 use crate::limits::{
-    CERTIFIED_SCANS_PER_MINUTE, STRANGER_SCANS_PER_MINUTE, SYNC_BACKOFF_MAX, SYNC_FORCED_ONE_IN,
+    BACKLOG_PAUSE_MS, CERTIFIED_SCANS_PER_MINUTE, STRANGER_SCANS_PER_MINUTE, SYNC_BACKOFF_MAX,
+    SYNC_FORCED_ONE_IN,
 };
 use crate::message::{TAG_SYNC_OPEN, TAG_SYNC_OPEN_MORE};
 use crate::output::Event;
 use crate::step::Step;
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use hundi_ledger::replica::Replica;
 use hundi_ledger::replica::range::Range;
 use hundi_ledger::sync::{
-    CACHE_OFFERED_MAX, Config as SyncConfig, Out, Session, SyncError, TAG_ITEM,
+    CACHE_OFFERED_MAX, Config as SyncConfig, Out, Session, SyncError, TAG_ITEM, Terms,
 };
 
 impl Links {
@@ -38,17 +41,31 @@ impl Links {
         id: LinkId,
         force: bool,
     ) -> Vec<Out> {
-        let scans = match self.proven_peer(replica, id) {
-            Some(_) => CERTIFIED_SCANS_PER_MINUTE,
-            None => STRANGER_SCANS_PER_MINUTE,
+        let has_role = self.links.get(&id).is_some_and(|link| link.role.is_some());
+        let scans = match has_role || self.proven_peer(replica, id).is_some() {
+            true => CERTIFIED_SCANS_PER_MINUTE,
+            false => STRANGER_SCANS_PER_MINUTE,
         };
+        let (terms, is_filtered) = (self.terms(replica, id), self.is_filtered(replica, id));
+        let is_carrying = self.is_scoped_to_self(id);
         let (core, value) = (replica.core_len() as u64, value(replica));
         let is_in_front = self.links.front.contains_key(&id);
         let Some(link) = self.links.get_mut(&id) else { return Vec::new() };
         link.end_session();
         link.telling.begins();
+        link.carrying.chosen = None;
+        let backlog = core::mem::take(&mut link.backlog_items);
+        if is_filtered && link.is_earlier_full_node() && backlog > 0 {
+            let pause = backlog.saturating_mul(BACKLOG_PAUSE_MS.0).min(BACKLOG_PAUSE_MS.1);
+            link.paused_until_ms = link.session_began_ms.saturating_add(pause);
+        }
+        if is_filtered && link.paused_until_ms > step.now_ms {
+            return Vec::new();
+        }
+        link.session_began_ms = step.now_ms;
         let looks_max = link.looks.left(step.now_ms, scans, core);
         if looks_max < core {
+            step.reached(Cap::SessionWork);
             self.schedule(step, id); // It has had its share for now.
             return Vec::new();
         }
@@ -58,7 +75,8 @@ impl Links {
         link.offered.retain(|key| offers && replica.is_cached(key));
         // Equal cores say nothing about the cache: what this link has not been offered is a
         // reason to talk all the same.
-        let force = force || offers && link.offered.len() < replica.cached_len();
+        let force = force
+            || offers && !is_carrying && !is_filtered && link.offered.len() < replica.cached_len();
         let force = force || link.telling.is_unanswered();
         let config = SyncConfig {
             own: self.own.into_iter().collect(),
@@ -72,17 +90,42 @@ impl Links {
                 Some(false) => true,
             },
             looks_max,
-            offered: core::mem::take(&mut link.offered),
+            offered: if is_carrying { BTreeSet::new() } else { core::mem::take(&mut link.offered) },
             ..SyncConfig::default()
         };
         let hash = &link.handshake_hash;
-        let (mut session, outs) = Session::open(link.initiator, hash, replica, step, config);
+        let (mut session, outs) =
+            Session::open_with(link.initiator, hash, replica, step, config, terms);
         if !offers {
             session.offer_no_cache();
         }
         link.session = Some(session);
         link.busy = false;
         outs
+    }
+
+    fn terms(&self, replica: &Replica, id: LinkId) -> Terms {
+        let mut terms = Terms::default();
+        terms.is_earlier_release = self.is_earlier_release;
+        let Some(link) = self.links.get(&id).filter(|_| !self.is_earlier_release) else {
+            return terms;
+        };
+        if link.is_uplink() && !link.needs_whole_core {
+            terms.scope = replica.range_of(self.own.as_ref());
+        }
+        terms.filter = self.session_filter(replica, id);
+        terms.is_gateway = self.filters();
+        // Two unscoped devices need to tell each other nothing, once that is known.
+        terms.announces =
+            self.filters() || link.peer.is_none_or(|peer| peer.is_scoped || peer.is_gateway);
+        terms.has_sent_alerts = link.alerts_sent == Some(replica.alerts_version());
+        terms
+    }
+
+    /// Whether the session that has just ended in sync leaves no alert missing here.
+    pub(crate) fn has_all_alerts(&self, replica: &Replica, id: LinkId) -> bool {
+        let session = self.links.get(&id).and_then(|link| link.session.as_ref());
+        session.is_some_and(|session| session.has_all_alerts(replica))
     }
 
     pub(super) fn hear_session(
@@ -105,7 +148,12 @@ impl Links {
         let session = link.session.as_mut()?;
         link.telling.hears(bytes);
         let is_early = session.is_unanswered();
-        match session.handle(bytes, replica, step) {
+        let handled = session.handle(bytes, replica, step);
+        if handled.is_ok() {
+            link.peer = session.peer().or(link.peer);
+        }
+        link.backlog_items += u64::from(bytes.first() == Some(&TAG_ITEM));
+        match handled {
             Ok(outs) if !outs.is_empty() => return Some(PeerMessage::Session(outs)),
             Ok(_) => {
                 let item = bytes.strip_prefix(&[TAG_ITEM])?.to_vec();
@@ -120,7 +168,10 @@ impl Links {
                     SyncError::TooManyMessages | SyncError::TooManySymbols => {
                         self.misbehaved(step, id);
                     }
-                    SyncError::TooManyTurns | SyncError::TooManyLooks | SyncError::NotDue => {}
+                    SyncError::TooManyTurns | SyncError::TooManyLooks => {
+                        step.reached(Cap::SessionWork);
+                    }
+                    SyncError::NotDue => {}
                 }
             }
         }
@@ -144,11 +195,19 @@ impl Links {
     ) -> Option<Range> {
         let link = self.links.get_mut(&id)?;
         let compared = link.session.as_ref().and_then(|session| session.whole(replica));
+        let is_partial = compared != Some(Range::ALL);
+        if is_partial && link.session.as_ref().is_some_and(Session::has_missed_alerts) {
+            step.reached(Cap::AlertSync);
+            link.needs_whole_core = true;
+        }
+        link.alerts_sent = Some(replica.alerts_version());
         link.end_session();
         link.synced_value = in_sync.then(|| value(replica));
         link.in_sync = Some(in_sync);
         link.quiet = if in_sync && !link.busy { link.quiet.saturating_add(1) } else { 0 };
         step.event(Event::Synced { link: id, in_sync });
+        self.finish_carrying(step.now(), id);
+        self.answer_watches(step, replica, id);
         self.schedule(step, id);
         compared.filter(|_| in_sync)
     }

@@ -39,6 +39,14 @@ impl Links {
         self.links.get(&id).is_some_and(Link::is_box)
     }
 
+    /// Sends a message between a page and a box, unless the peer's release does not know it.
+    pub(crate) fn say_if_known(&self, step: &mut Step<'_>, id: LinkId, message: &Message) {
+        let is_current = |link: &Link| link.peer.is_some_and(|peer| peer.is_current);
+        if !matches!(message, Message::Card { .. }) || self.links.get(&id).is_some_and(is_current) {
+            self.say(step, id, message);
+        }
+    }
+
     /// Whether a session on a link has ended.
     pub(crate) fn is_met(&self, id: LinkId) -> bool {
         self.links.get(&id).is_some_and(|link| link.in_sync.is_some())

@@ -2,6 +2,7 @@
 //! a power cut.
 
 use super::MailboxContext;
+use crate::caps::Cap;
 use crate::error::LoadError;
 use crate::limits::{
     LETTERS_MAX, LETTERS_PER_PAYEE_MAX, LETTERS_PER_PAYER_MAX, LETTERS_TO_WHOMEVER_MAX,
@@ -93,6 +94,11 @@ impl Letters {
         self.0.range(first..).take_while(move |(address, _)| address.payer == first.payer)
     }
 
+    /// Whether a payment of this payer waits for this payee.
+    pub(super) fn is_waiting(&self, payer: &AuthorId, payee: &AuthorId) -> bool {
+        self.of(payer).any(|(it, letter)| it.payee == Some(*payee) && letter.payment.is_some())
+    }
+
     /// Keeps a letter. Where its share is full, it takes the place of the oldest there that the bank has decided, or is not kept.
     pub(super) fn put(
         &mut self,
@@ -104,6 +110,7 @@ impl Letters {
         let beside = || self.iter().filter(|(address, held)| Share::of(address, held) == share);
         let is_full = beside().count() >= share.most() || self.0.len() >= LETTERS_MAX;
         if is_full && !self.0.contains_key(&address) {
+            round.step.reached(Cap::BoxLetters);
             let decided = beside().filter(|(address, _)| !round.is_undecided(address));
             let oldest = decided.min_by_key(|(_, held)| held.since).map(|(address, _)| *address);
             let Some(oldest) = oldest else { return };

@@ -2,6 +2,7 @@
 //! back.
 
 use super::{Mailbox, MailboxContext};
+use crate::caps::Cap;
 use crate::input::LinkId;
 use crate::limits::{PARCEL_BYTES_MAX, PARCEL_OTHERS_BYTES_MAX};
 use crate::parcel::{self, Parcel};
@@ -23,11 +24,14 @@ struct ParcelBuilder {
     room: usize,
     /// Payments whose receipt no letter has.
     unanswered: usize,
+    /// Whether an item was left out for lack of room.
+    is_full: bool,
 }
 
 impl ParcelBuilder {
     /// Whether it is new, and there was room for it.
     fn add(&mut self, item: Option<Vec<u8>>) -> bool {
+        self.is_full |= item.as_ref().is_some_and(|it| it.len() > self.room);
         let fits = |it: &Vec<u8>| {
             it.len() <= self.room && self.packed.insert(*blake3::hash(it).as_bytes())
         };
@@ -47,14 +51,18 @@ impl Mailbox {
         own: Option<&Wallet>,
     ) {
         let may = round.links.may_carry(round.step.now_ms, round.replica, link);
-        let parcel = if may { self.pack(round, own) } else { Parcel::default() };
+        let ParcelBuilder { parcel, is_full, .. } =
+            if may { self.pack(round, own) } else { ParcelBuilder::default() };
+        if is_full {
+            round.step.reached(Cap::ParcelBytes);
+        }
         for message in parcel::messages(parcel) {
             round.links.say(round.step, link, &message);
         }
     }
 
     /// The village's own comes first: a box that has met a gateway holds a whole bank's payments.
-    fn pack(&self, round: &MailboxContext<'_, '_>, own: Option<&Wallet>) -> Parcel {
+    fn pack(&self, round: &MailboxContext<'_, '_>, own: Option<&Wallet>) -> ParcelBuilder {
         let (replica, shelf) = (round.replica, &*round.step);
         let devices: BTreeSet<AuthorId> = round.links.neighbours().collect();
         let payers = self.letters.iter().map(|(address, _)| address.payer);
@@ -95,7 +103,7 @@ impl Mailbox {
                 self.pack_payer(&mut packing, id, author, shelf);
             }
         });
-        packing.parcel
+        packing
     }
 
     /// What no bank has decided of one payer, what payees have said of it, and a proof that its bank has not heard of.

@@ -1,6 +1,7 @@
 //! Recent users of a box. The box requests their offline limits from their banks, and persists the
 //! list to survive a power cut.
 
+use crate::caps::Cap;
 use crate::error::LoadError;
 use crate::limits::{LETTER_KEPT_S, VILLAGERS_MAX};
 use crate::step::Step;
@@ -22,7 +23,7 @@ impl RecentUsers {
         super::take_rows(state, PREFIX).map(Self)
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = AuthorId> {
+    pub(super) fn iter(&self) -> impl Iterator<Item = AuthorId> + Clone {
         self.0.keys().copied()
     }
 
@@ -36,6 +37,9 @@ impl RecentUsers {
             return;
         }
         self.0.remove(&villager);
+        if self.0.len() >= VILLAGERS_MAX {
+            step.reached(Cap::BoxVillagers);
+        }
         while let Some((oldest, last)) = self.0.iter().min_by_key(|(_, last)| **last)
             && (self.0.len() >= VILLAGERS_MAX || last.saturating_add(LETTER_KEPT_S) < now)
         {

@@ -14,7 +14,7 @@ const PREFIX: &[u8] = b"author/";
 /// Stored while every author has a summary that holds.
 const MARK_KEY: &[u8] = b"authors";
 /// What summaries say and how they are spelled; another number is loaded in full.
-const MARK: u8 = 1;
+const MARK: u8 = 2;
 
 impl Relay {
     /// Stores the summaries of the authors that changed, with what changed them. After a load in

@@ -1,6 +1,7 @@
 //! Loading of the wallet from persisted state.
 
 use super::held::holds;
+use super::names::NAME_PREFIX;
 use super::parts::PART_PREFIX;
 use super::record::{LOG_KEY, OpenRequest, Record, is_request_key, is_state_key};
 use super::{Keys, PendingPayment, Wallet};
@@ -35,6 +36,8 @@ impl Wallet {
                     wallet.requests.insert(request.id, request);
                 } else if let Some(Ok(id)) = key.strip_prefix(PART_PREFIX).map(TryInto::try_into) {
                     wallet.index_part(Hash(id), read(&key, &bytes)?);
+                } else if key.starts_with(NAME_PREFIX) {
+                    wallet.names.load(&network, key, &bytes)?;
                 } else {
                     return Err(LoadError::State(key));
                 }

@@ -24,6 +24,22 @@ impl Wallet {
         Some(Message::Offer(self.draft_offer(replica, shelf, id)?).encode())
     }
 
+    /// The offer for a link that only the payee reads. It includes this device's card, last, so that
+    /// an earlier release has the bulletin by which to discard it.
+    pub(crate) fn private_offer_of(
+        &self,
+        replica: &Replica,
+        shelf: &dyn Shelf,
+        id: &Hash,
+    ) -> Option<Vec<u8>> {
+        let mut offer = self.draft_offer(replica, shelf, id)?;
+        let card = self.own_card().and_then(|card| List::new(card).ok());
+        if let Ok(records) = List::new(offer.records.iter().cloned().chain(card).collect()) {
+            offer.records = records;
+        }
+        Some(Message::Offer(offer).encode())
+    }
+
     /// The offers of what its payees have not answered, for a link that has come up.
     pub(crate) fn unanswered_offers(&self, replica: &Replica, shelf: &dyn Shelf) -> Vec<Vec<u8>> {
         let unanswered = self.unanswered.values().take(OFFERS_PER_LINK_MAX);
@@ -69,6 +85,8 @@ impl Wallet {
                 )
             };
             let (rare, usual): (Vec<_>, Vec<_>) = records.iter().partition(is_certificate);
+            // The card goes before them, because a payee stops reading once it can judge.
+            messages.extend(self.own_card().filter(|_| !messages.is_empty()).map(|it| tagged(&it)));
             messages.extend(usual.into_iter().chain(rare).map(|item| tagged(item)));
             return (!messages.is_empty()).then_some(messages);
         }

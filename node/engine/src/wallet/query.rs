@@ -233,12 +233,6 @@ impl Wallet {
     }
 }
 
-/// The name of an author, as its bank has verified it.
-pub(crate) fn name(replica: &Replica, shelf: &dyn Shelf, author: &AuthorId) -> Option<String> {
-    let known = replica.author(author, shelf)?;
-    known.grants().rev().find_map(|grant| grant.display_name.as_deref().map(String::from))
-}
-
 pub(super) fn sureness(replica: &Replica, record: &Record) -> PaymentAssurance {
     let author = record.author();
     let barred = replica.is_proven(&author) || replica.is_frozen(&author);
@@ -254,7 +248,7 @@ pub(super) fn sureness(replica: &Replica, record: &Record) -> PaymentAssurance {
 fn view(wallet: &Wallet, replica: &Replica, shelf: &dyn Shelf, record: &Record) -> PaymentView {
     let header = &record.signed.header;
     let party = record.party.map(|party| party.author);
-    let name = party.and_then(|party| name(replica, shelf, &party));
+    let name = party.and_then(|party| wallet.name(replica, shelf, &party));
     let (together, sale) = (wallet.together(record), wallet.parts.get(&record.id));
     let is_part = sale.is_some() || together.len() > 1;
     PaymentView {

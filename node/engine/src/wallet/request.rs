@@ -20,6 +20,11 @@ use hundi_ledger::request::{HINT_BYTES_MAX, HINTS_MAX, PaymentRequest, REQUEST_V
 const TAKEN_BACK: Hash = Hash([0; 32]);
 
 impl Wallet {
+    /// Whether a request for one sale awaits its payment at `now` (Unix seconds).
+    pub(crate) fn awaits_sale(&self, now: u32) -> bool {
+        self.requests.values().any(|it| !it.standing && self.awaits_payment(&it.id, now))
+    }
+
     #[allow(clippy::too_many_arguments)] // The fields of one command.
     pub(crate) fn request(
         &mut self,

@@ -12,10 +12,14 @@ use hundi_ledger::replica::{Replica, Shelf};
 use hundi_ledger::seal;
 
 impl Wallet {
-    /// An own payment with the name of its payee; none once that has answered.
-    pub(crate) fn post(&self, replica: &Replica, shelf: &dyn Shelf, id: &Hash) -> Option<Message> {
-        let payee = self.records.get(id)?.party?.author;
-        Some(Message::Post { payee, offer: self.draft_offer(replica, shelf, id)? })
+    /// An own payment addressed to its payee, then this device's sealed card. Empty once the payee
+    /// has answered.
+    pub(crate) fn post(&self, replica: &Replica, shelf: &dyn Shelf, id: &Hash) -> Vec<Message> {
+        let Some((payee, offer)) = self.payee_of(id).zip(self.draft_offer(replica, shelf, id))
+        else {
+            return Vec::new();
+        };
+        [Message::Post { payee, offer }].into_iter().chain(self.sealed_card(id)).collect()
     }
 
     /// That a payment to this device needs no offer any more, with the receipt if there is one.
@@ -29,7 +33,7 @@ impl Wallet {
     /// All that is open, for a box that was away.
     pub(crate) fn for_a_box(&self, replica: &Replica, shelf: &dyn Shelf) -> Vec<Message> {
         let unanswered = self.unanswered.values().rev().take(UNDECIDED_PER_PAYER_MAX).rev();
-        let posts = unanswered.filter_map(|id| self.post(replica, shelf, id));
+        let posts = unanswered.flat_map(|id| self.post(replica, shelf, id));
         let taken = self.open_records().filter_map(|record| self.answered(&record.id));
         posts.chain(taken.map(Message::Answered)).collect()
     }

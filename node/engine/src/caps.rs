@@ -1,0 +1,60 @@
+//! Counters of the limits that the engine has reached, so that none degrades service unseen.
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+use hundi_ledger::replica::Replica;
+
+/// A limit whose excess is dropped or deferred.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Cap {
+    AlertSync,
+    BoxLetters,
+    BoxVillagers,
+    CarryBudget,
+    CarryWindow,
+    Crowd,
+    FollowedAuthors,
+    Links,
+    ParcelBytes,
+    SessionWork,
+    StrangerItems,
+}
+
+impl Cap {
+    /// The name in `status` and the metrics.
+    fn name(self) -> &'static str {
+        match self {
+            Cap::AlertSync => "alert_sync",
+            Cap::BoxLetters => "box_letters",
+            Cap::BoxVillagers => "box_villagers",
+            Cap::CarryBudget => "carry_budget",
+            Cap::CarryWindow => "carry_window",
+            Cap::Crowd => "crowd",
+            Cap::FollowedAuthors => "followed_authors",
+            Cap::Links => "links",
+            Cap::ParcelBytes => "parcel_bytes",
+            Cap::SessionWork => "session_work",
+            Cap::StrangerItems => "stranger_items",
+        }
+    }
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct CapCounters(BTreeMap<Cap, u64>);
+
+impl CapCounters {
+    pub(crate) fn add(&mut self, reached: impl IntoIterator<Item = Cap>) {
+        reached.into_iter().for_each(|cap| *self.0.entry(cap).or_default() += 1);
+    }
+
+    /// The non-zero counts, including the replica's.
+    pub(crate) fn with(&self, replica: &Replica) -> Vec<(&'static str, u64)> {
+        let overflows = replica.overflows();
+        let of_replica = [
+            ("outside_authors", overflows.outside_authors),
+            ("receipts_per_signer", overflows.receipts),
+        ];
+        let counts = self.0.iter().map(|(cap, count)| (cap.name(), *count)).chain(of_replica);
+        counts.filter(|(_, count)| *count > 0).collect()
+    }
+}

@@ -1,0 +1,85 @@
+//! Execution of [`Control`] instructions, and the queries that a driver needs to give them.
+
+use super::Engine;
+use crate::control::{Control, MeshStatus, UplinkDemand};
+use crate::input::LinkId;
+use crate::output::Outputs;
+use crate::step::Step;
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+use hundi_ledger::id::Hash;
+use hundi_ledger::replica::{Key, Shelf};
+
+impl Engine {
+    /// Takes an instruction about the mesh. Arguments and outputs are those of [`Engine::handle`].
+    pub fn control(
+        &mut self,
+        now_ms: u64,
+        entropy: [u8; 32],
+        control: Control,
+        shelf: &dyn Shelf,
+    ) -> Outputs {
+        if self.failed {
+            return Outputs::default();
+        }
+        self.run_step(now_ms, entropy, shelf, |engine, step| engine.obey(step, control))
+    }
+
+    fn obey(&mut self, step: &mut Step<'_>, control: Control) {
+        let replica = self.relay.replica();
+        match control {
+            Control::Filter { bank, full_sync } => self.links.filter(bank, full_sync),
+            Control::Role { link, role } => self.links.set_role(step, replica, link, role),
+            Control::Budget { bytes_per_day } => self.links.carrier.set_budget(bytes_per_day),
+            Control::Charge { bytes } => self.links.carrier.charge(step.now(), bytes),
+            Control::ProveGateway { link, certificate, signature } => {
+                self.links.prove_gateway(step, link, certificate, signature);
+            }
+            Control::Deliver { payee, entry } => self.links.address(step, replica, payee, entry),
+            Control::ForgetNames { authors } => {
+                authors.into_iter().for_each(|author| self.relay.forget_names(step, author));
+            }
+            Control::EarlierRelease => self.links.is_earlier_release = true,
+        }
+    }
+
+    /// The links with other gateways that await [`Control::ProveGateway`], and the hash to sign for
+    /// each.
+    pub fn gateway_challenges(&self) -> Vec<(LinkId, Hash)> {
+        self.links.gateway_challenges()
+    }
+
+    /// Why this device needs its uplink at `now` (Unix seconds), if it does.
+    pub fn uplink_demand(&self, now: u32) -> Option<UplinkDemand> {
+        if self.wallet.as_ref().is_some_and(|wallet| wallet.awaits_sale(now)) {
+            return Some(UplinkDemand::Request);
+        }
+        self.links.carrier.demand(now, self.replica(), &self.own_keys())
+    }
+
+    /// When the uplink last received a message, in Unix milliseconds. None while it is down, before
+    /// its first session has ended, and during a session.
+    pub fn uplink_idle_since_ms(&self) -> Option<u64> {
+        self.links.uplink_idle_since_ms()
+    }
+
+    /// The state of alert sync, carrying and filtering at `now` (Unix seconds).
+    pub fn mesh_status(&self, now: u32) -> MeshStatus {
+        let replica = self.replica();
+        let mut status = MeshStatus {
+            alerts: replica.alerts_len(),
+            alerts_as_of: self.mesh_state.alerts_as_of,
+            carried_bytes: self.links.carrier.used(now),
+            payers_waiting: self.links.carrier.waiting(),
+            limits_reached: self.caps.with(replica),
+            ..MeshStatus::default()
+        };
+        self.links.count_peers(replica, &mut status);
+        status
+    }
+
+    /// The entries and receipts that this device must get to the bank.
+    pub(super) fn own_keys(&self) -> BTreeSet<Key> {
+        self.wallet.iter().flat_map(|wallet| wallet.own_keys()).collect()
+    }
+}

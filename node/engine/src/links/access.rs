@@ -1,0 +1,238 @@
+//! Read control at a gateway: which records each peer may receive.
+//!
+//! Anybody gets certificates, bulletins, live alerts and the records of the key that it proved. A
+//! peer *follows* further authors while its link lasts: one whose entry it has handed in, or, if it
+//! is a customer or a village box, one whose key it names. A scope is only the peer's claim, so
+//! every outgoing item is checked here.
+
+use super::{Link, Links};
+use crate::caps::Cap;
+use crate::control::{FullSync, LinkRole, MeshStatus};
+use crate::input::LinkId;
+use crate::limits::{ENROLMENT_ENTRY_AGE_S, FOLLOWED_MAX, FOLLOWED_PER_LINK_MAX, WATCHED_MAX};
+use crate::message::Watched;
+use crate::output::Payload;
+use crate::step::Step;
+use alloc::vec::Vec;
+use hundi_ledger::id::{AuthorId, BankNumber, Serial};
+use hundi_ledger::record::entry::Header;
+use hundi_ledger::replica::author::Author;
+use hundi_ledger::replica::{Key, Replica};
+use hundi_ledger::sync::Filter;
+
+/// How much of an author a peer follows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Follow {
+    Grants,
+    /// Grants, and checkpoints from now on.
+    Outcomes,
+    /// As `Outcomes`, and the peer has been sent the current checkpoint.
+    Answered,
+}
+
+impl Link {
+    /// Whether the driver or a proof vouches that the peer may have all records.
+    pub(super) fn is_trusted(&self) -> bool {
+        matches!(self.role, Some(LinkRole::Listed | LinkRole::Gateway(_)))
+    }
+
+    /// Whether the peer has shown itself to be an earlier release that keeps everything.
+    pub(super) fn is_earlier_full_node(&self) -> bool {
+        self.peer.is_some_and(|peer| !peer.is_current && !peer.is_scoped)
+    }
+}
+
+impl Links {
+    pub(crate) fn filter(&mut self, bank: BankNumber, full_sync: FullSync) {
+        self.gateway = Some((bank, full_sync));
+    }
+
+    /// Whether this node is a gateway that filters its peers.
+    pub(crate) fn filters(&self) -> bool {
+        self.gateway.is_some()
+    }
+
+    pub(crate) fn set_role(
+        &mut self,
+        step: &mut Step<'_>,
+        replica: &Replica,
+        id: LinkId,
+        role: LinkRole,
+    ) {
+        let Some(link) = self.links.get_mut(&id) else {
+            self.expected = Some((id, role));
+            return;
+        };
+        if matches!(link.role, Some(LinkRole::Gateway(_))) {
+            return;
+        }
+        if !link.is_trusted() || role != LinkRole::VillageBox {
+            link.role = Some(role);
+        }
+        link.next_sync_ms = step.now_ms;
+        self.answer_watches(step, replica, id);
+    }
+
+    /// The session filter for a link; none if its peer gets all records.
+    pub(super) fn session_filter(&self, replica: &Replica, id: LinkId) -> Option<Filter> {
+        let (link, (_, full_sync)) = (self.links.get(&id)?, self.gateway?);
+        if link.is_trusted() || link.initiator && !self.is_filtered(replica, id) {
+            return None;
+        }
+        let mut filter = Filter::new(replica, link.proven.as_ref());
+        filter.exempts_current = full_sync == FullSync::Anybody;
+        filter.exempts_earlier = self.exempts_earlier(replica, id, full_sync);
+        Some(filter)
+    }
+
+    fn exempts_earlier(&self, replica: &Replica, id: LinkId, full_sync: FullSync) -> bool {
+        match full_sync {
+            FullSync::Anybody => true,
+            FullSync::Customers => self.honest_peer(replica, id).is_some(),
+            FullSync::Listed => false,
+        }
+    }
+
+    pub(super) fn is_filtered(&self, replica: &Replica, id: LinkId) -> bool {
+        let (Some(link), Some((_, full_sync))) = (self.links.get(&id), self.gateway) else {
+            return false;
+        };
+        let is_exempt = || match link.peer.filter(|peer| !peer.is_scoped) {
+            Some(peer) if peer.is_current => full_sync == FullSync::Anybody,
+            Some(_) => self.exempts_earlier(replica, id, full_sync),
+            None => false,
+        };
+        !link.is_trusted() && !is_exempt()
+    }
+
+    /// Whether the peer of a link may receive an item.
+    pub(super) fn may_read(&self, replica: &Replica, id: LinkId, key: &Key) -> bool {
+        let (Some(link), Some(author)) = (self.links.get(&id), key.author()) else { return true };
+        let follow = || link.follows.get(&author).copied();
+        let concerns = || match key {
+            Key::Receipt(..) => false,
+            _ if link.proven == Some(author) => true,
+            Key::Entry(..) => false,
+            _ if replica.alert(&author).any(|it| it == *key) => true,
+            Key::Grant(..) => follow().is_some(),
+            _ => follow() >= Some(Follow::Outcomes),
+        };
+        !self.filters() || concerns() || !self.is_filtered(replica, id)
+    }
+
+    /// Raises how much of an author a link follows. Returns the level before, or `Err` at a limit.
+    pub(super) fn follow(
+        &mut self,
+        step: &mut Step<'_>,
+        id: LinkId,
+        author: AuthorId,
+        follow: Follow,
+    ) -> Result<Option<Follow>, ()> {
+        let is_full = self.links.followers.len() >= FOLLOWED_MAX;
+        let link = self.links.get_mut(&id).ok_or(())?;
+        let before = link.follows.get(&author).copied();
+        if before.is_none() && (is_full || link.follows.len() >= FOLLOWED_PER_LINK_MAX) {
+            step.reached(Cap::FollowedAuthors);
+            return Err(());
+        }
+        link.follows.insert(author, before.map_or(follow, |before| before.max(follow)));
+        self.links.followers.insert((author, id));
+        Ok(before)
+    }
+
+    /// Answers a peer that has handed in a genuine entry with its author's newer grants and, once
+    /// the entry is decided, its checkpoint.
+    pub(crate) fn handed_in(
+        &mut self,
+        step: &mut Step<'_>,
+        replica: &Replica,
+        id: LinkId,
+        (header, is_undecided): (&Header, bool),
+    ) {
+        let author = header.author;
+        let is_own = self.links.get(&id).is_some_and(|link| link.proven == Some(author));
+        if is_own || !self.is_filtered(replica, id) {
+            return;
+        }
+        let Some(known) = replica.author(&author, step) else { return };
+        if !entitles(replica, known, header, is_undecided) {
+            return;
+        }
+        let level = if is_undecided { Follow::Outcomes } else { Follow::Answered };
+        // At a limit the peer still gets this answer, but no later ones.
+        let before = self.follow(step, id, author, level).unwrap_or_default();
+        let mut keys = Vec::new();
+        if before.is_none() {
+            keys.extend(newer_grants(replica, known, Some(header.serial)));
+        }
+        if level == Follow::Answered && before < Some(level) {
+            keys.extend(known.checkpoint().map(|_| Key::Checkpoint(author)));
+        }
+        keys.into_iter().for_each(|key| step.send(id, Payload::Item(key)));
+    }
+
+    /// Takes a request for other keys' grants. It waits if the peer may not make it yet.
+    pub(super) fn watch(
+        &mut self,
+        step: &mut Step<'_>,
+        replica: &Replica,
+        id: LinkId,
+        watched: &[Watched],
+    ) {
+        let Some(link) = self.links.get_mut(&id) else { return };
+        let room = WATCHED_MAX.saturating_sub(link.watches.len());
+        link.watches.extend(watched.iter().take(room));
+        self.answer_watches(step, replica, id);
+    }
+
+    pub(super) fn answer_watches(&mut self, step: &mut Step<'_>, replica: &Replica, id: LinkId) {
+        let is_customer = self.honest_peer(replica, id).is_some();
+        let Some(link) = self.links.get_mut(&id).filter(|it| is_customer || it.role.is_some())
+        else {
+            return;
+        };
+        for Watched { author, held } in core::mem::take(&mut link.watches) {
+            if self.follow(step, id, author, Follow::Grants) != Ok(None) {
+                continue;
+            }
+            let known = replica.peek(&author, step);
+            let keys = known.map(|known| newer_grants(replica, &known, held));
+            keys.into_iter().flatten().for_each(|key| step.send(id, Payload::Item(key)));
+        }
+    }
+
+    pub(crate) fn count_peers(&self, replica: &Replica, status: &mut MeshStatus) {
+        for (id, link) in self.links.all().filter(|(_, link)| self.filters() && !link.is_trusted())
+        {
+            match self.is_filtered(replica, *id) {
+                true => status.earlier_peers_filtered += usize::from(link.is_earlier_full_node()),
+                false => status.full_sync_peers += 1,
+            }
+            let is_unknown =
+                |key: &AuthorId| !link.watches.is_empty() && !replica.is_certified(key);
+            status.unknown_boxes.extend(link.proven.filter(is_unknown).map(|key| (*id, key)));
+        }
+    }
+}
+
+/// Whether handing in an entry entitles a peer to its author's outcomes. An enrolment grant never
+/// lapses, so an entry under it must be undecided or recent.
+pub(crate) fn entitles(
+    replica: &Replica,
+    known: &Author,
+    header: &Header,
+    is_undecided: bool,
+) -> bool {
+    let bank_time = replica.bank_time(header.author.bank);
+    let is_recent = header.time.abs_diff(bank_time) <= ENROLMENT_ENTRY_AGE_S;
+    known.grant_in_effect(replica.trust(), bank_time, header.serial).is_some()
+        && (header.serial != Serial::ENROLMENT || is_undecided || is_recent)
+}
+
+/// An author's unexpired grants above the serial `held`; all of them if none is held.
+pub(crate) fn newer_grants(replica: &Replica, known: &Author, held: Option<Serial>) -> Vec<Key> {
+    let grants = known.grants().filter(|grant| {
+        Some(grant.serial) > held && replica.bank_time(grant.author.bank) <= grant.expiry
+    });
+    grants.map(|grant| Key::Grant(grant.author, grant.serial)).collect()
+}

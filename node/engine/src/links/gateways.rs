@@ -1,0 +1,139 @@
+//! Links between gateways: proof of the settle key, and routing of payments between banks.
+//!
+//! Only the payer's bank can read whom an entry pays. Its gateway therefore addresses the payment
+//! to the payee's gateway, which passes it to the payee's devices.
+
+use super::access::Follow;
+use super::{Link, Links};
+use crate::control::{FullSync, LinkRole};
+use crate::input::{LinkId, LinkKind};
+use crate::message::{GatewayProof, Message};
+use crate::step::Step;
+use crate::{offer, prove};
+use alloc::vec::Vec;
+use hundi_ledger::id::{AuthorId, Hash, Signature};
+use hundi_ledger::offer::Offer;
+use hundi_ledger::record::certificate::ROLE_SETTLE;
+use hundi_ledger::record::entry::{Entry, Kind};
+use hundi_ledger::record::item::Item;
+use hundi_ledger::replica::Replica;
+use hundi_ledger::sign;
+
+impl Links {
+    pub(crate) fn gateway_challenges(&self) -> Vec<(LinkId, Hash)> {
+        // After the first session, the peer holds the certificate.
+        let is_due = |link: &Link| {
+            link.peer.is_some_and(|peer| peer.is_gateway)
+                && link.kind != LinkKind::Bank
+                && link.in_sync.is_some()
+                && !link.is_gateway_proved
+        };
+        let links = self.links.front.iter().filter(|(_, link)| self.filters() && is_due(link));
+        let challenge =
+            |it: &Link| prove::gateway_challenge(&self.network, &it.handshake_hash, it.initiator);
+        links.map(|(id, link)| (*id, challenge(link))).collect()
+    }
+
+    pub(crate) fn prove_gateway(
+        &mut self,
+        step: &mut Step<'_>,
+        id: LinkId,
+        certificate: u16,
+        signature: Signature,
+    ) {
+        let (Some(link), Some((bank, _))) = (self.links.get_mut(&id), self.gateway) else { return };
+        if link.peer.is_some_and(|peer| peer.is_gateway) {
+            link.is_gateway_proved = true;
+            self.say(
+                step,
+                id,
+                &Message::GatewayProof(GatewayProof { bank, certificate, signature }),
+            );
+        }
+    }
+
+    /// Takes a peer's proof of a settle key. Returns false if the signature is wrong. A key that is
+    /// unknown or has been replaced proves nothing.
+    pub(super) fn take_gateway_proof(
+        &mut self,
+        step: &mut Step<'_>,
+        replica: &Replica,
+        id: LinkId,
+        GatewayProof { bank, certificate, signature }: GatewayProof,
+    ) -> bool {
+        let held = || replica.trust().of(bank);
+        let is_replaced =
+            held().any(|it| it.honours.iter().any(|bound| bound.certificate == certificate));
+        let key = held().find(|it| it.number == certificate && it.roles & ROLE_SETTLE != 0);
+        let (Some(link), Some(key)) = (self.links.get(&id), key.filter(|_| !is_replaced)) else {
+            return true;
+        };
+        let challenge =
+            prove::gateway_challenge(&self.network, &link.handshake_hash, !link.initiator);
+        let is_valid = sign::verify(&key.key, &challenge, &signature).is_ok();
+        if is_valid {
+            self.set_role(step, replica, id, LinkRole::Gateway(bank));
+        }
+        is_valid
+    }
+
+    /// Sends a payment of this bank's customer to its payee and to the payee's gateways.
+    pub(crate) fn address(
+        &mut self,
+        step: &mut Step<'_>,
+        replica: &Replica,
+        payee: AuthorId,
+        bytes: Vec<u8>,
+    ) {
+        let Ok(Item::Entry(entry)) = Item::decode(&self.network, &bytes) else { return };
+        let Some(offer) = offer::compose(replica, step, entry.header(), None, bytes) else {
+            return;
+        };
+        self.deliver(step, payee, &offer);
+        let post = Message::Post { payee, offer };
+        let role = Some(LinkRole::Gateway(payee.bank));
+        for (id, _) in self.links.front.iter().filter(|(_, link)| link.role == role) {
+            self.say(step, *id, &post);
+        }
+    }
+
+    /// Offers a payment on its payee's links, which then follow the payer until they close.
+    pub(super) fn deliver(&mut self, step: &mut Step<'_>, payee: AuthorId, offer: &Offer) {
+        let Ok(Item::Entry(entry)) = Item::decode(&self.network, &offer.entry) else { return };
+        for id in self.links.proved_by(payee) {
+            // At a limit the payee learns the outcome when it hands the entry in.
+            let _ = self.follow(step, id, entry.header().author, Follow::Outcomes);
+            self.say(step, id, &Message::Offer(offer.clone()));
+        }
+    }
+
+    /// Offers another bank's payment to the connected customers if it came from a gateway of an
+    /// earlier release, which does not say whom it pays.
+    pub(crate) fn deliver_unaddressed(
+        &mut self,
+        step: &mut Step<'_>,
+        replica: &Replica,
+        from: LinkId,
+        entry: &Entry,
+    ) {
+        let (header, Some((bank, full_sync))) = (entry.header(), self.gateway) else { return };
+        let is_earlier_gateway =
+            |link: &Link| link.is_trusted() && link.proven.is_none() && link.is_earlier_full_node();
+        if full_sync == FullSync::Listed
+            || header.author.bank == bank
+            || !matches!(header.kind, Kind::PAYMENT | Kind::REFUND)
+            || !self.links.get(&from).is_some_and(is_earlier_gateway)
+        {
+            return;
+        }
+        let bytes = Item::Entry(entry.clone()).encode();
+        let Some(offer) = offer::compose(replica, step, header, None, bytes) else { return };
+        let offer = Message::Offer(offer);
+        for id in self.links.front.keys() {
+            let is_customer = self.honest_peer(replica, *id).is_some_and(|it| it.bank == bank);
+            if is_customer && self.is_filtered(replica, *id) {
+                self.say(step, *id, &offer);
+            }
+        }
+    }
+}

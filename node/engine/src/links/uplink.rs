@@ -1,0 +1,230 @@
+//! A device's side of a link with a gateway. The session reconciles only the device's own records.
+//! Beyond those, the device hands in undecided entries, and asks for its neighbours' grants. The
+//! gateway's answers then spread by radio.
+
+use super::carrier::payers;
+use super::{Link, Links};
+use crate::control::LinkRole;
+use crate::input::LinkId;
+use crate::limits::{NEIGHBOURS_MAX, WATCH_AGAIN_S, WATCHED_MAX, WATCHED_PER_MESSAGE_MAX};
+use crate::message::{Message, Watched};
+use crate::output::Payload;
+use crate::step::Step;
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::vec::Vec;
+use hundi_ledger::codec::List;
+use hundi_ledger::id::{AuthorId, Hash, Serial};
+use hundi_ledger::record::item::Item;
+use hundi_ledger::replica::{Key, Replica, Shelf};
+use hundi_ledger::sync::CACHE_OFFERS_MAX;
+
+/// Bytes of one key in a request for grants.
+const WATCHED_BYTES: u32 = 37;
+
+/// What a link with a gateway has offered and asked for.
+#[derive(Debug, Default)]
+pub(super) struct Carrying {
+    /// The authors that the running session offers, once they are chosen.
+    pub(super) chosen: Option<Vec<(AuthorId, Hash)>>,
+    /// The state in which each undecided author was offered.
+    offered: BTreeMap<AuthorId, Hash>,
+    /// Receipts' signers whose enrolment grant was sent.
+    introduced: BTreeSet<AuthorId>,
+    watched: BTreeSet<AuthorId>,
+}
+
+impl Carrying {
+    /// An entry was not sent, so a later session must offer its author again.
+    pub(super) fn postpone(&mut self, key: &Key) {
+        if let (Key::Entry(author, _), Some(chosen)) = (key, &mut self.chosen) {
+            chosen.retain(|(chosen, _)| chosen != author);
+        }
+    }
+}
+
+/// Devices that have proved their keys here: when each did, and when the uplink last asked for it.
+#[derive(Debug, Default)]
+pub(super) struct Neighbours(BTreeMap<AuthorId, (u32, Option<u32>)>);
+
+impl Neighbours {
+    pub(super) fn met(&mut self, now: u32, author: AuthorId) {
+        self.0.entry(author).or_default().0 = now;
+        let oldest = || self.0.iter().min_by_key(|(_, (met, _))| *met).map(|(author, _)| *author);
+        if self.0.len() > NEIGHBOURS_MAX
+            && let Some(oldest) = oldest()
+        {
+            self.0.remove(&oldest);
+        }
+    }
+}
+
+impl Link {
+    pub(super) fn is_uplink(&self) -> bool {
+        self.role == Some(LinkRole::Uplink)
+    }
+
+    /// Whether the sessions on this link cover only this device's own records.
+    pub(super) fn is_scoped_to_self(&self) -> bool {
+        self.is_uplink() && !self.needs_whole_core || self.peer.is_some_and(|peer| peer.filters)
+    }
+}
+
+impl Links {
+    pub(crate) fn is_scoped_to_self(&self, id: LinkId) -> bool {
+        !self.filters() && self.links.get(&id).is_some_and(Link::is_scoped_to_self)
+    }
+
+    pub(crate) fn uplink_idle_since_ms(&self) -> Option<u64> {
+        let link = self.links.front.values().find(|link| link.is_uplink())?;
+        (link.session.is_none() && link.in_sync.is_some()).then_some(link.heard_ms)
+    }
+
+    /// Whether a link's session is with a gateway and has yet to be told what to offer.
+    pub(crate) fn awaits_choice(&self, id: LinkId) -> bool {
+        let Some(link) = self.links.get(&id).filter(|_| !self.filters()) else { return false };
+        link.session.as_ref().is_some_and(|session| {
+            link.carrying.chosen.is_none() && (session.is_filtered() || link.is_scoped_to_self())
+        })
+    }
+
+    /// Chooses the entries and cached items that a session offers to a gateway.
+    pub(crate) fn choose(
+        &mut self,
+        step: &mut Step<'_>,
+        replica: &Replica,
+        id: LinkId,
+        own: &BTreeSet<Key>,
+    ) {
+        let Some(link) = self.links.front.get_mut(&id) else { return };
+        let (is_uplink, carrier) = (link.is_uplink(), &mut self.carrier);
+        let undecided: Vec<_> =
+            replica.undecided().map(|(author, state)| (*author, state)).collect();
+        let held: BTreeMap<AuthorId, Hash> = undecided.iter().copied().collect();
+        let offered = &mut link.carrying.offered;
+        offered.retain(|author, state| held.get(author) == Some(state));
+        let is_on_link = |author: &AuthorId, _: &Hash| offered.contains_key(author);
+        let authors = match is_uplink {
+            true => carrier.choose(step, undecided, &payers(own), is_on_link, CACHE_OFFERS_MAX),
+            false => {
+                let fresh = undecided.into_iter().filter(|(it, state)| !is_on_link(it, state));
+                fresh.take(CACHE_OFFERS_MAX).collect()
+            }
+        };
+        carrier.reported.retain(|key| replica.is_cached(key));
+        let fresh = replica.cached().filter(|(key, _)| !link.offered.contains(key));
+        let (mut cached, mut others): (Vec<_>, Vec<_>) =
+            fresh.partition(|(key, _)| own.contains(key));
+        if is_uplink {
+            others.retain(|(key, _)| !carrier.reported.contains(key));
+            others.truncate(carrier.cached_items_max(step.now()));
+        }
+        cached.append(&mut others);
+        cached.truncate(CACHE_OFFERS_MAX);
+        // The session reconciles this device's own entries anyway.
+        let others = authors.iter().map(|(author, _)| *author).filter(|it| Some(*it) != self.own);
+        if let Some(session) = &mut link.session {
+            session.offer_only(others.collect(), cached);
+        }
+        link.carrying.chosen = Some(authors);
+    }
+
+    /// Records what a session that has just ended has offered.
+    pub(super) fn finish_carrying(&mut self, now: u32, id: LinkId) {
+        let Some(link) = self.links.front.get_mut(&id) else { return };
+        let Some(chosen) = link.carrying.chosen.take() else { return };
+        link.carrying.offered.extend(chosen.iter().copied());
+        if link.is_uplink() {
+            chosen.iter().for_each(|(author, state)| self.carrier.offered(now, author, *state));
+            self.carrier.reported.extend(&link.offered);
+        }
+    }
+
+    /// Pays for an item that is about to go to a gateway. Returns false if the budget forbids it.
+    pub(super) fn prepare_upload(
+        &mut self,
+        step: &mut Step<'_>,
+        replica: &Replica,
+        id: LinkId,
+        (key, is_own): (Key, bool),
+    ) -> bool {
+        let Some(link) = self.links.front.get_mut(&id) else { return true };
+        let is_charged = link.is_uplink() && self.carrier.is_metered() && !is_own;
+        if let Some(author) = key.author().filter(|_| is_charged) {
+            let bytes = step.item(&key).map_or(0, |item| item.len() as u32);
+            if !matches!(key, Key::Entry(..) | Key::Receipt(..)) {
+                self.carrier.charge_for(step.now(), &author, bytes);
+            } else if !self.carrier.spend(step.now(), &key, bytes) {
+                link.carrying.postpone(&key);
+                return false;
+            }
+        }
+        // A gateway takes receipts only from signers that it knows, and may not know other banks'.
+        if let Key::Receipt(signer, _) = key
+            && replica.trust().network().definition().banks.len() > 1
+            && Some(signer) != self.own
+            && link.carrying.introduced.insert(signer)
+        {
+            step.send(id, Payload::Item(Key::Grant(signer, Serial::ENROLMENT)));
+        }
+        true
+    }
+
+    /// Charges the budget for a gateway's answer to a carried entry.
+    pub(crate) fn charge_download(&mut self, now: u32, id: LinkId, bytes: &[u8]) {
+        if self.carrier.is_metered()
+            && self.links.get(&id).is_some_and(Link::is_uplink)
+            && let Some(author) =
+                Item::decode(&self.network, bytes).ok().and_then(|item| Key::of(&item).author())
+        {
+            self.carrier.charge_for(now, &author, bytes.len() as u32);
+        }
+    }
+
+    /// Asks the connected gateways for the grants of `villagers` and recent neighbours. Where data
+    /// is free, it also asks for the other authors that this device knows.
+    pub(crate) fn watch_neighbours(
+        &mut self,
+        step: &mut Step<'_>,
+        replica: &Replica,
+        villagers: impl Iterator<Item = AuthorId> + Clone,
+    ) {
+        let is_gateway =
+            |it: &Link| it.peer.is_some_and(|peer| peer.filters) && it.in_sync.is_some();
+        let gateways = self.links.front.iter().filter(|(_, link)| is_gateway(link));
+        let gateways: Vec<LinkId> = gateways.map(|(id, _)| *id).collect();
+        for id in gateways.into_iter().filter(|_| self.gateway.is_none()) {
+            let Some(link) = self.links.front.get_mut(&id) else { continue };
+            let (now, is_metered) = (step.now(), link.is_uplink() && self.carrier.is_metered());
+            let neighbours = &mut self.neighbours.0;
+            let is_village = !is_metered && !replica.is_scoped();
+            let known = replica.authors().filter(|_| is_village).take(WATCHED_MAX);
+            let known = known.filter(|it| !replica.is_frozen(it) && !replica.is_proven(it));
+            let wanted: Vec<_> =
+                neighbours.keys().copied().chain(villagers.clone()).chain(known.copied()).collect();
+            let mut watched = Vec::new();
+            for author in wanted.into_iter().filter(|it| Some(*it) != self.own) {
+                if link.carrying.watched.len() >= WATCHED_MAX {
+                    break;
+                }
+                if is_metered && !link.carrying.watched.contains(&author) {
+                    let (_, asked) = neighbours.entry(author).or_default();
+                    let is_recent = asked.is_some_and(|at| now.abs_diff(at) < WATCH_AGAIN_S);
+                    if is_recent || !self.carrier.watch(now, author, WATCHED_BYTES) {
+                        continue;
+                    }
+                    *asked = Some(now);
+                }
+                if link.carrying.watched.insert(author) {
+                    let known = replica.peek(&author, step);
+                    let known = known.filter(|it| it.grant(Serial::ENROLMENT).is_some());
+                    let held = known.and_then(|it| it.grants().next_back().map(|it| it.serial));
+                    watched.push(Watched { author, held });
+                }
+            }
+            for part in watched.chunks(WATCHED_PER_MESSAGE_MAX) {
+                let part = List::new(part.to_vec()).unwrap_or_default();
+                step.send(id, Payload::Message(Message::Watch(part).encode()));
+            }
+        }
+    }
+}

@@ -1,0 +1,43 @@
+//! Payers' name cards that wait at a box with their payments. Each is sealed for its payee.
+
+use crate::error::LoadError;
+use crate::step::Step;
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+use hundi_ledger::codec;
+use hundi_ledger::id::AuthorId;
+use hundi_ledger::seal::card::SEALED_BYTES;
+
+const PREFIX: &[u8] = b"card/";
+
+/// A payer and a payee.
+type Pair = (AuthorId, AuthorId);
+
+pub(super) struct SealedCards(BTreeMap<Pair, [u8; SEALED_BYTES]>);
+
+impl SealedCards {
+    /// Takes them out of the stored state.
+    pub(super) fn take(state: &mut Vec<(Vec<u8>, Vec<u8>)>) -> Result<Self, LoadError> {
+        super::take_rows(state, PREFIX).map(Self)
+    }
+
+    pub(super) fn get(&self, pair: &Pair) -> Option<[u8; SEALED_BYTES]> {
+        self.0.get(pair).copied()
+    }
+
+    pub(super) fn put(&mut self, step: &mut Step<'_>, pair: Pair, sealed: [u8; SEALED_BYTES]) {
+        if self.0.insert(pair, sealed) != Some(sealed) {
+            step.put_state(state_key(&pair), &(pair, sealed));
+        }
+    }
+
+    pub(super) fn retain(&mut self, step: &mut Step<'_>, is_awaited: impl Fn(&Pair) -> bool) {
+        for (pair, _) in self.0.extract_if(.., |pair, _| !is_awaited(pair)) {
+            step.delete_state(state_key(&pair));
+        }
+    }
+}
+
+fn state_key(pair: &Pair) -> Vec<u8> {
+    [PREFIX, blake3::hash(&codec::encode(pair)).as_bytes()].concat()
+}
