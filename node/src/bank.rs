@@ -3,6 +3,7 @@
 //! web wallet; this module does their I/O.
 
 mod client;
+mod data_plan;
 mod delegate_keys;
 mod membership;
 mod problem;
@@ -13,10 +14,12 @@ pub use client::{BankClient, Dialer, UNREACHABLE};
 pub use membership::Membership;
 pub use problem::RelayedProblem;
 
-use crate::daemon::{Daemon, Remote};
+use crate::daemon::{Daemon, Remote, Stopped};
 use data_encoding::BASE64;
+use data_plan::Connectivity;
 use delegate_keys::DelegateKeys;
 use hundi_api::Problem;
+use hundi_api::mesh::{DataPlanChange, DataUse};
 use hundi_engine::Engine;
 use hundi_ledger::replica::Shelf;
 use hundi_service::near::BoxName;
@@ -26,7 +29,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use time_jumps::{Jump, Reading};
 use uplink::Uplink;
 
@@ -44,6 +47,7 @@ const GROUPS_MODULE: &str = "groups.wasm";
 pub struct BankLink {
     daemon: Daemon,
     membership: Arc<Membership>,
+    connectivity: Arc<Connectivity>,
     delegate_keys: Arc<DelegateKeys>,
     uplinks: Mutex<Vec<(Remote, Uplink)>>,
     time: Mutex<Reading>,
@@ -58,10 +62,21 @@ impl fmt::Debug for BankLink {
 impl BankLink {
     /// Starts the links. `daemon` must run on [`Membership::clock`].
     pub fn start(daemon: Daemon, membership: Membership) -> Arc<Self> {
+        let connectivity = Connectivity::default();
+        connectivity.update(|state| state.plan = membership.stored().data_plan);
+        Self::start_with(daemon, membership, Arc::new(connectivity))
+    }
+
+    fn start_with(
+        daemon: Daemon,
+        membership: Membership,
+        connectivity: Arc<Connectivity>,
+    ) -> Arc<Self> {
         let membership = Arc::new(membership);
         let link = Arc::new(Self {
             daemon,
-            delegate_keys: DelegateKeys::start(Arc::clone(&membership)),
+            delegate_keys: DelegateKeys::start(Arc::clone(&membership), Arc::clone(&connectivity)),
+            connectivity,
             membership,
             uplinks: Mutex::default(),
             time: Mutex::new(Reading::now()),
@@ -81,6 +96,50 @@ impl BankLink {
         self.daemon.uplinks.has_bank()
     }
 
+    /// Whether the link to the bank is closed to save mobile data.
+    pub fn is_resting(&self) -> bool {
+        self.uplinks().iter().any(|(_, uplink)| uplink.is_resting())
+    }
+
+    /// Whether the link to the bank closes when it is idle.
+    pub fn saves_data(&self) -> bool {
+        !self.connectivity.state().holds()
+    }
+
+    /// Takes the platform's word on whether the network is metered and the wallet is on the screen.
+    pub fn set_platform(&self, is_metered: bool, is_wallet_open: bool) {
+        self.connectivity.update(|state| state.platform = Some((is_metered, is_wallet_open)));
+    }
+
+    /// Keeps the link to the bank open for a while, even on mobile data.
+    pub fn hold(&self, duration: Duration) {
+        self.connectivity.update(|state| state.held_until = Some(Instant::now() + duration));
+    }
+
+    /// Connects to the bank now, if the link is resting.
+    pub fn sync_now(&self) {
+        self.connectivity.update(|state| state.sync_requests += 1);
+    }
+
+    pub(crate) async fn data_use(&self) -> Result<DataUse, Stopped> {
+        let (state, now) = (self.connectivity.state(), self.daemon.clock().now_s());
+        let status = self.daemon.ask(move |engine, _| engine.mesh_status(now)).await?;
+        let mut data = DataUse::default();
+        data.budget_bytes_per_day = state.plan.budget(self.daemon.is_box());
+        data.used_today_bytes = status.carried_bytes;
+        data.payers_waiting = status.payers_waiting as u64;
+        data.metered = state.plan.metered;
+        data.is_metered = state.is_metered();
+        data.stay_connected = state.plan.stay_connected;
+        Ok(data)
+    }
+
+    pub(crate) fn set_data_plan(&self, change: &DataPlanChange) -> Result<(), RelayedProblem> {
+        self.membership.update(|stored| stored.data_plan.apply(change))?;
+        self.connectivity.update(|state| state.plan = self.membership.stored().data_plan);
+        Ok(())
+    }
+
     /// Replaces all connections, after the network has changed.
     pub fn reconnect(&self) {
         self.membership.client.close_idle_connections();
@@ -96,6 +155,7 @@ impl BankLink {
             if let Err(problem) = self.membership.update(|stored| stored.clock_ahead_ms = 0) {
                 tracing::warn!(problem.detail, "cannot reset the clock offset");
             }
+            self.sync_now();
         }
         if jump.is_some() {
             self.reconnect();
@@ -120,8 +180,9 @@ impl BankLink {
             if uplinks.iter().any(|(running, _)| *running == remote) {
                 continue;
             }
+            let (membership, connectivity) = (self.membership.clone(), self.connectivity.clone());
             let uplink =
-                Uplink::start(self.daemon.clone(), Arc::clone(&self.membership), remote.clone());
+                Uplink::start(self.daemon.clone(), membership, connectivity, remote.clone());
             uplinks.push((remote, uplink));
         }
     }
@@ -140,7 +201,10 @@ impl BankLink {
         }
         let membership = &self.membership;
         Ok(match route {
-            "/v1/phone" => self.status().await?,
+            "/v1/phone" => {
+                self.connectivity.update(|state| state.wallet_seen = Some(Instant::now()));
+                self.status().await?
+            }
             "/v1/bank" => json!(membership.client.bank().await?),
             "/v1/question" => json!(membership.sign(body["about"].as_str().map(str::to_owned))),
             "/v1/groups" => self.exchange_groups(&body).await?,

@@ -1,6 +1,7 @@
 //! Argument parsing and command dispatch for `hundi`.
 
 mod account;
+mod data;
 mod join;
 mod limit;
 mod mesh;
@@ -40,7 +41,7 @@ pub(crate) const GROUPS: &Groups = &[
     ("Setup", &["join", "init", "run", "id"]),
     ("Payments", &["pay", "request", "receipt", "refund", "balance", "history", "account", "page"]),
     ("Offline limit", &["limit", "close"]),
-    ("Mesh", &["status", "peers", "box", "export", "import"]),
+    ("Mesh", &["status", "peers", "data", "box", "export", "import"]),
 ];
 
 #[derive(Debug, Subcommand)]
@@ -148,6 +149,11 @@ enum Command {
     ///
     /// A box relays payments between phones on a local Wi-Fi network. Start one with `run --near`.
     Box(village::BoxArgs),
+    /// Show or limit the use of mobile data.
+    ///
+    /// Your own payments always go to the bank. On a metered network, other people's share a daily
+    /// budget.
+    Data(data::DataArgs),
     /// List connected peers.
     Peers,
     /// Show node status.
@@ -218,6 +224,7 @@ fn with_client(client: &Client, command: Command) -> Result<Report, Failure> {
         Command::History => wallet::history(client),
         Command::Page { no_browser } => page::page(client, !no_browser),
         Command::Box(args) => village::execute(client, &args),
+        Command::Data(args) => data::execute(client, &args),
         Command::Peers => mesh::peers(client),
         Command::Status => mesh::status(client),
         Command::Export { file } => mesh::export(client, &file),

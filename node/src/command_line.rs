@@ -12,6 +12,7 @@ use clap::{Args, Command, Parser};
 use serde::Serialize;
 use serde_json::{Value, json};
 use std::any::TypeId;
+use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::fmt::Display;
 use std::io::{ErrorKind, Write};
@@ -73,6 +74,18 @@ pub fn paragraph(label: &str, text: &str) -> String {
         column += length;
     }
     shown + "\n"
+}
+
+/// The `status` line about the mesh limits that a node has reached; empty if it has reached none.
+pub fn limits_reached(counts: &BTreeMap<String, u64>) -> String {
+    if counts.is_empty() {
+        return String::new();
+    }
+    let counts: Vec<String> =
+        counts.iter().map(|(name, count)| format!("{name} {count}")).collect();
+    let text =
+        format!("reached since the start: {}. See docs/reference/limits.md", counts.join(", "));
+    paragraph("limits    ", &text)
 }
 
 /// Why a command did not do what was asked.

@@ -18,8 +18,11 @@ use crate::store::{CommitError, IndexState, OpenError, ReadError, Store, StoreOp
 use bluetooth::AdvertisedSession;
 use driver::{Driver, Request};
 use futures::{Sink, Stream};
+use hundi_api::mesh::MeshHealth;
 use hundi_engine::ask::Ask;
-use hundi_engine::{Answer, Command, Config as EngineConfig, Engine, Event, Keys, LoadError};
+use hundi_engine::{
+    Answer, Command, Config as EngineConfig, Control, Engine, Event, Keys, LoadError,
+};
 use hundi_ledger::id::Hash;
 use hundi_ledger::record::network::Network;
 use hundi_ledger::replica::Shelf;
@@ -32,7 +35,7 @@ use links::{Carrier, Transports};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 use thiserror::Error;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
@@ -148,6 +151,8 @@ pub struct Daemon {
     sockets: websocket::Handle,
     adapter: Option<watch::Receiver<Adapter>>,
     clock: Clock,
+    is_box: bool,
+    counters: Arc<driver::Counters>,
     pub(crate) uplinks: Uplinks,
 }
 
@@ -168,7 +173,19 @@ impl Daemon {
     /// See [`StartError`].
     pub async fn start_on(
         config: Config,
+        platform: Platform,
+    ) -> Result<(Self, Listener, JoinHandle<Result<(), StoreFailed>>), StartError> {
+        Self::start_with(config, platform, Vec::new()).await
+    }
+
+    /// Like [`Daemon::start_on`], with instructions that apply before any link comes up.
+    ///
+    /// # Errors
+    /// See [`StartError`].
+    pub async fn start_with(
+        config: Config,
         Platform { clock, radio, store }: Platform,
+        controls: Vec<Control>,
     ) -> Result<(Self, Listener, JoinHandle<Result<(), StoreFailed>>), StartError> {
         let (store, report) = Store::open(&config.store, store)?;
         tracing::info!(?report, "store open");
@@ -179,6 +196,7 @@ impl Daemon {
         let sound = !rebuilt && report.damage.is_empty();
         let links = u32::try_from(config.engine.links + LINKS_ENDING).unwrap_or(u32::MAX);
         let engine = shelf::open_engine(config.engine, config.network, config.keys, &store, sound)?;
+        let is_box = engine.is_box();
         let tag = &network_id.to_string()[..16];
         let mut transport = libp2p::Config::new(tag, config.listen);
         transport.mdns = config.mdns;
@@ -208,9 +226,10 @@ impl Daemon {
             Arc::clone(&missed),
         );
         let driver = driver.with_clock(clock.clone());
-        let uplinks = driver.uplinks.clone();
-        let task = tokio::spawn(driver.run(events, air, pages, inbox));
-        let daemon = Self { requests, transport, sockets, adapter, clock, uplinks };
+        let (uplinks, counters) = (driver.uplinks.clone(), Arc::clone(&driver.counters));
+        let task = tokio::spawn(driver.run(controls, events, air, pages, inbox));
+        let daemon =
+            Self { requests, transport, sockets, adapter, clock, is_box, counters, uplinks };
         Ok((daemon, Listener { events: listener, missed }, task))
     }
 
@@ -233,6 +252,42 @@ impl Daemon {
         let request = Request::Command { command: Box::new(command), reply };
         self.requests.send(request).await.map_err(|_| Stopped)?;
         answer.await.map_err(|_| Stopped)
+    }
+
+    /// Gives the engine an instruction about the mesh. Later requests see its effect.
+    ///
+    /// # Errors
+    /// When the daemon has stopped.
+    pub async fn control(&self, control: Control) -> Result<(), Stopped> {
+        self.requests.send(Request::Control(control)).await.map_err(|_| Stopped)
+    }
+
+    /// The alerts held, and the limits that the engine and the transports have reached.
+    ///
+    /// # Errors
+    /// When the daemon has stopped.
+    pub async fn mesh_health(&self) -> Result<MeshHealth, Stopped> {
+        let now = self.clock.now_s();
+        let query = self.ask(move |engine, _| {
+            (hundi_service::wallet::alerts(engine, now), engine.mesh_status(now).limits_reached)
+        });
+        let (mut health, (alerts, of_engine)) = (MeshHealth::default(), query.await?);
+        health.alerts = alerts;
+        let own = [
+            ("send_queue", &self.counters.send_queue),
+            ("gossip_pending", &self.counters.gossip),
+            ("sockets", &crate::serve::SOCKETS_REFUSED),
+        ];
+        let own = own.map(|(name, count)| (name, count.load(Ordering::Relaxed)));
+        let all = of_engine.into_iter().chain(own).chain(self.transport.limits_reached());
+        for (name, count) in all.filter(|(_, count)| *count > 0) {
+            *health.limits_reached.entry(name.to_owned()).or_default() += count;
+        }
+        Ok(health)
+    }
+
+    pub(crate) fn is_box(&self) -> bool {
+        self.is_box
     }
 
     /// Asks the engine something, with the shelf that it reads, at a moment between two inputs. The answer comes when everything

@@ -9,6 +9,7 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use std::io;
 use std::net::IpAddr;
 use std::pin::pin;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 use tokio::net::TcpListener;
@@ -45,8 +46,13 @@ pub fn sockets_max() -> usize {
 /// The place of one of them, if there is any left.
 pub fn socket_place() -> Option<SemaphorePermit<'static>> {
     static PLACES: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(sockets_max()));
-    PLACES.try_acquire().ok()
+    let place = PLACES.try_acquire().ok();
+    SOCKETS_REFUSED.fetch_add(u64::from(place.is_none()), Ordering::Relaxed);
+    place
 }
+
+/// How often [`socket_place`] has found none left.
+pub(crate) static SOCKETS_REFUSED: AtomicU64 = AtomicU64::new(0);
 
 /// Serves until `end` completes, and then until whoever was inside has an answer.
 ///

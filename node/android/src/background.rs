@@ -24,6 +24,8 @@ const ROUND_STEP: Duration = Duration::from_secs(2);
 const TICK: Duration = Duration::from_secs(1);
 /// Interval between polls of the bank while the phone is awake.
 const POLL_INTERVAL: Duration = Duration::from_secs(60);
+/// Seconds for which an unchanged integrity report is not repeated while the link saves data.
+const REPORT_EVERY_S: u32 = 6 * 3_600;
 
 pub(crate) struct Background {
     state: Mutex<State>,
@@ -85,14 +87,21 @@ async fn follow_payments(node: &Node, device: &Device, mut listener: Listener) {
 }
 
 async fn follow_bank(node: &Node, device: &Device) {
-    let (mut last_report, mut is_reported, mut polled) = (None, false, Instant::now());
+    let (mut last_report, mut polled) = (None, Instant::now());
+    // The report that the bank last accepted, and when.
+    let mut accepted: Option<(Option<String>, u32)> = None;
     loop {
         // None while offline, so each connection reports again and learns of a changed policy.
         let report = node.facts().integrity_report().filter(|_| device.bank.is_online());
         let is_changed = report != last_report;
         if report.is_some() && (is_changed || polled.elapsed() >= POLL_INTERVAL) {
-            if is_changed || !is_reported {
-                is_reported = report_integrity(node, device).await;
+            let now = device.daemon.clock().now_s();
+            let is_reported = accepted.as_ref().is_some_and(|(sent, at)| {
+                let may_skip = device.bank.saves_data() && now.abs_diff(*at) < REPORT_EVERY_S;
+                *sent == report && (!is_changed || may_skip)
+            });
+            if !is_reported {
+                accepted = report_integrity(node, device).await.then(|| (report.clone(), now));
             }
             poll_account(node, device).await;
             polled = Instant::now();
@@ -112,6 +121,7 @@ async fn follow_family(node: &Node, device: &Device) {
                 pause = POLL_INTERVAL;
                 break;
             }
+            device.bank.hold(POLL_INTERVAL);
         }
         sleep(pause).await;
     }
@@ -177,14 +187,16 @@ pub(crate) async fn wake(node: &Arc<Node>) -> u64 {
         drop(timeout(ROUND_MAX, round(node, &device)).await);
     }
     let is_busy = device.daemon.ask(|engine, _| engine.replica().entries_len() > 0);
-    if !device.bank.is_online() && is_busy.await == Ok(true) { BUSY_WAKE_S } else { IDLE_WAKE_S }
+    let is_cut_off = !device.bank.is_online() && !device.bank.is_resting();
+    if is_cut_off && is_busy.await == Ok(true) { BUSY_WAKE_S } else { IDLE_WAKE_S }
 }
 
 async fn round(node: &Node, device: &Device) {
     node.shared.radio.wake();
     device.bank.resume();
     let has_network = node.facts().default_network != 0;
-    if has_network {
+    // A resting link connects by itself when it is due, and the polls follow.
+    if has_network && !device.bank.is_resting() {
         if !device.bank.is_online() {
             device.bank.reconnect();
         }
@@ -197,7 +209,7 @@ async fn round(node: &Node, device: &Device) {
         let has_met_bank = peers.iter().any(|it| it.address == Peer::BANK && it.in_sync.is_some());
         let is_syncing = device.daemon.ask(|engine, _| engine.peers().iter().any(|it| it.syncing));
         let is_idle = is_syncing.await != Ok(true) && !node.shared.radio.is_busy();
-        if is_idle && (has_met_bank || !has_network) {
+        if is_idle && (has_met_bank || !has_network || device.bank.is_resting()) {
             return;
         }
     }

@@ -128,6 +128,10 @@ impl Node {
                 Ok(json!({}))
             }
             ("/app/wake", Some(_)) => Ok(json!({ "next_s": background::wake(self).await })),
+            ("/app/sync", Some(_)) => {
+                self.joined_device().await?.bank.sync_now();
+                Ok(json!({}))
+            }
             ("/app/self-test", Some(_)) => Ok(self_test::run(self).await),
             ("/app/forget", Some(_)) => Ok(self.forget().await.map(|()| json!({}))?),
             ("/v1/phone", None) => Ok(self.status().await?),
@@ -147,6 +151,7 @@ impl Node {
     async fn set_facts(&self, facts: Facts) -> Value {
         let before = std::mem::replace(&mut *lock(&self.shared.facts), facts.clone());
         if let Some(device) = self.device.lock().await.as_ref() {
+            device.bank.set_platform(facts.metered, facts.foreground);
             if !facts.has_same_networks(&before) {
                 device.bank.reconnect();
             }

@@ -32,6 +32,8 @@ pub(crate) struct Facts {
     /// Network handles; 0 for none.
     wifi_network: u64,
     pub(crate) default_network: u64,
+    /// Whether the default network costs money: mobile data, or another phone's hotspot.
+    pub(crate) metered: bool,
     signals: Vec<String>,
 }
 

@@ -1,5 +1,6 @@
-//! Mesh API types: node status, peers and file import.
+//! Mesh API types: node status, alerts, data use, peers and file import.
 
+use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::net::SocketAddr;
@@ -42,6 +43,125 @@ pub struct Status {
     /// Village box status; absent unless the node runs as a box.
     #[serde(default, rename = "box", skip_serializing_if = "Option::is_none")]
     pub near: Option<BoxStatus>,
+}
+
+/// How current a device's list of stopped phones is (`GET /v1/alerts`).
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
+#[non_exhaustive]
+pub struct Alerts {
+    /// Number of frozen or double-spending devices whose limits have not lapsed.
+    pub live: u64,
+    /// The bank's time when the list was last complete, in Unix seconds; null if it never was.
+    pub as_of: Option<u64>,
+}
+
+/// [`Status`], with the state of the alerts and the mesh's limits.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct NodeStatus {
+    /// The fields that every release has.
+    #[serde(flatten)]
+    pub base: Status,
+    /// The rest; empty from a daemon of an earlier release.
+    #[serde(default)]
+    pub mesh: MeshHealth,
+}
+
+impl NodeStatus {
+    /// Joins both parts.
+    pub fn new(base: Status, mesh: MeshHealth) -> Self {
+        Self { base, mesh }
+    }
+}
+
+/// The schema keeps its name and stays a plain object, because generated clients depend on both.
+#[cfg(feature = "describe")]
+const _: () = {
+    use utoipa::openapi::{RefOr, Schema};
+    use utoipa::{PartialSchema, ToSchema};
+
+    impl PartialSchema for NodeStatus {
+        fn schema() -> RefOr<Schema> {
+            let mut schema = Status::schema();
+            if let RefOr::T(Schema::Object(object)) = &mut schema {
+                let mesh = utoipa::openapi::Ref::from_schema_name(MeshHealth::name());
+                object.properties.insert("mesh".into(), mesh.into());
+            }
+            schema
+        }
+    }
+
+    impl ToSchema for NodeStatus {
+        fn name() -> alloc::borrow::Cow<'static, str> {
+            Status::name()
+        }
+
+        fn schemas(schemas: &mut Vec<(String, RefOr<Schema>)>) {
+            Status::schemas(schemas);
+            schemas.push((MeshHealth::name().into(), MeshHealth::schema()));
+            MeshHealth::schemas(schemas);
+        }
+    }
+};
+
+/// A node's alerts, and the limits that it has reached.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
+#[non_exhaustive]
+pub struct MeshHealth {
+    /// The live freezes and double-spend proofs.
+    pub alerts: Alerts,
+    /// How often each limit was reached since the start, by name. Zero counts are omitted.
+    pub limits_reached: BTreeMap<String, u64>,
+}
+
+/// Whether the current network costs money.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum Metered {
+    /// As the operating system says.
+    #[default]
+    Auto,
+    /// Always.
+    Yes,
+    /// Never.
+    No,
+}
+
+/// A device's use of mobile data (`GET /v1/data-plan`).
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
+#[non_exhaustive]
+pub struct DataUse {
+    /// Bytes a day for other people's payments on a metered network; 0 carries them on Wi-Fi only.
+    pub budget_bytes_per_day: u32,
+    /// How much of that was used since midnight UTC.
+    pub used_today_bytes: u32,
+    /// Number of payers whose payments the last connection left out for lack of budget.
+    pub payers_waiting: u64,
+    /// The setting that says whether networks are metered.
+    pub metered: Metered,
+    /// Whether the current network counts as metered.
+    pub is_metered: bool,
+    /// Whether the link to the bank stays open on a metered network.
+    pub stay_connected: bool,
+}
+
+/// Changes the given settings of [`DataUse`] (`POST /v1/data-plan`).
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "describe", derive(utoipa::ToSchema))]
+#[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
+pub struct DataPlanChange {
+    /// Bytes a day for other people's payments on a metered network.
+    pub budget_bytes_per_day: Option<u32>,
+    /// Whether networks are metered.
+    pub metered: Option<Metered>,
+    /// Whether the link to the bank stays open on a metered network.
+    pub stay_connected: Option<bool>,
 }
 
 /// Status of a village box, which relays payments between phones on a local network.

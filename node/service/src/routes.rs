@@ -69,6 +69,9 @@ pub fn all<D: Driver>(driver: D) -> D {
         .read("/v1/balance", "Get the offline limit and payment totals", |it, ()| {
             wallet::balance(it.engine, it.shelf, it.now)
         })
+        .read("/v1/alerts", "Get the age of the list of stopped phones", |it, ()| {
+            Ok(wallet::alerts(it.engine, it.now))
+        })
         .own("/v1/history", "List payments", DriverRoute::History)
         .own("/v1/requests", "Create a payment request", DriverRoute::Request)
         .find("/v1/requests/read", "Decode a payment request", |it, link| {

@@ -7,6 +7,7 @@ use crate::parts::whole;
 use crate::pasted;
 use crate::reason::{code, not_paid, not_read, reason};
 use data_encoding::HEXLOWER;
+use hundi_api::mesh::Alerts;
 use hundi_api::wallet::{
     Balance, DecodedRequest, Grant, History, Limit, Link, NewPaymentRequest, Paid, Pay, Payment,
     Recall, Recalled, Refund, Request, Signed, Withdraw, Withdrawn,
@@ -97,6 +98,14 @@ pub fn balance(engine: &Engine, shelf: &dyn Shelf, now: u32) -> Result<Balance, 
         received_verified_minor: balance.received_verified.minor(),
         received_settled_minor: balance.received_settled.minor(),
     })
+}
+
+/// `GET /v1/alerts`, at that Unix time.
+pub fn alerts(engine: &Engine, now: u32) -> Alerts {
+    let (status, mut alerts) = (engine.mesh_status(now), Alerts::default());
+    alerts.live = status.alerts as u64;
+    alerts.as_of = status.alerts_as_of.map(u64::from);
+    alerts
 }
 
 /// `GET /v1/history`.

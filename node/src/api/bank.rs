@@ -2,9 +2,11 @@
 
 use super::described::Routes;
 use super::{ApiError, ApiState, App, Body};
+use crate::bank::BankLink;
 use axum::Json;
 use axum::extract::State;
 use axum::http::Uri;
+use hundi_api::mesh::{DataPlanChange, DataUse};
 use serde_json::Value;
 use std::sync::Arc;
 
@@ -23,6 +25,25 @@ pub(super) fn routes(routes: Routes<Arc<ApiState>>) -> Routes<Arc<ApiState>> {
         .post("/v1/delegate-key", "Forward a wallet request to a delegate key", post)
         .post("/v1/box", "Find a village box's name in a text", post)
         .post("/v1/boxes", "Set the village boxes to connect to", post)
+        .get("/v1/data-plan", "Get the mobile data settings and today's use", data_use)
+        .post("/v1/data-plan", "Change the mobile data settings", set_data_plan)
+}
+
+fn joined(app: &ApiState) -> Result<&BankLink, ApiError> {
+    let bank = app.bank.as_deref();
+    bank.ok_or_else(|| ApiError::conflict("this device has not joined a bank: run `hundi join`"))
+}
+
+async fn data_use(State(app): App) -> Result<Json<DataUse>, ApiError> {
+    Ok(Json(joined(&app)?.data_use().await?))
+}
+
+async fn set_data_plan(
+    State(app): App,
+    Body(change): Body<DataPlanChange>,
+) -> Result<Json<DataUse>, ApiError> {
+    joined(&app)?.set_data_plan(&change)?;
+    data_use(State(app)).await
 }
 
 async fn get(app: App, uri: Uri) -> Result<Json<Value>, ApiError> {
@@ -30,9 +51,8 @@ async fn get(app: App, uri: Uri) -> Result<Json<Value>, ApiError> {
 }
 
 async fn post(State(app): App, uri: Uri, Body(body): Body<Value>) -> Result<Json<Value>, ApiError> {
-    match &app.bank {
-        Some(bank) => Ok(Json(bank.handle(uri.path(), body).await?)),
-        None if uri.path() == "/v1/phone" => Ok(Json(Value::Null)),
-        None => Err(ApiError::conflict("this device has not joined a bank: run `hundi join`")),
+    if app.bank.is_none() && uri.path() == "/v1/phone" {
+        return Ok(Json(Value::Null));
     }
+    Ok(Json(joined(&app)?.handle(uri.path(), body).await?))
 }

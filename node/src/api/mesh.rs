@@ -7,7 +7,9 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::extract::State;
 use hundi_api::Done;
-use hundi_api::mesh::{Bluetooth, BoxStatus, Dial, Imported, Peer, Peers, Reach, Status};
+use hundi_api::mesh::{
+    Bluetooth, BoxStatus, Dial, Imported, NodeStatus, Peer, Peers, Reach, Status,
+};
 use hundi_engine::ask;
 use hundi_engine::output::Published;
 use hundi_ledger::id::AuthorId;
@@ -18,11 +20,11 @@ use std::time::UNIX_EPOCH;
 /// Items that are handed to the engine in one command.
 const IMPORT_CHUNK: usize = hundi_engine::limits::PUBLISH_ITEMS_MAX;
 
-pub(super) async fn status(State(app): App) -> Result<Json<Status>, ApiError> {
+pub(super) async fn status(State(app): App) -> Result<Json<NodeStatus>, ApiError> {
     let listen = app.daemon.listening().await?;
     let (status, frozen) = app.daemon.ask(|engine, _| (engine.status(), frozen(engine))).await?;
     let near = near(&app, &listen).await?;
-    Ok(Json(Status {
+    let status = Status {
         near,
         network: app.network.to_string(),
         author: Some(app.identity.author.to_string()),
@@ -38,7 +40,8 @@ pub(super) async fn status(State(app): App) -> Result<Json<Status>, ApiError> {
         links: status.links as u64,
         stopped: status.stopped,
         bluetooth: app.daemon.bluetooth().map(bluetooth),
-    }))
+    };
+    Ok(Json(NodeStatus::new(status, app.daemon.mesh_health().await?)))
 }
 
 async fn near(app: &ApiState, listens: &[SocketAddr]) -> Result<Option<BoxStatus>, ApiError> {

@@ -4,6 +4,7 @@
 //! Its secrets are derived from the device key and a stored salt, so whatever protects the device
 //! key protects them too.
 
+use super::data_plan::Connectivity;
 use super::{BankLink, Membership};
 use crate::api::{Device, Embedded, Identity};
 use crate::daemon::{Config, Daemon, Platform, StoreFailed};
@@ -50,13 +51,14 @@ struct Node {
 
 pub(super) struct DelegateKeys {
     device: Arc<Membership>,
+    connectivity: Arc<Connectivity>,
     running: Mutex<BTreeMap<String, Arc<Node>>>,
 }
 
 impl DelegateKeys {
     /// Starts the stored keys in the background, so that they sync while the wallet is closed.
-    pub(super) fn start(device: Arc<Membership>) -> Arc<Self> {
-        let keys = Arc::new(Self { device, running: Mutex::default() });
+    pub(super) fn start(device: Arc<Membership>, connectivity: Arc<Connectivity>) -> Arc<Self> {
+        let keys = Arc::new(Self { device, connectivity, running: Mutex::default() });
         let starting = Arc::clone(&keys);
         tokio::spawn(async move {
             for slot in starting.slots() {
@@ -164,7 +166,7 @@ impl DelegateKeys {
         let store = StoreOptions { cache_bytes: INDEX_CACHE_BYTES, ..StoreOptions::default() };
         let platform = Platform { clock: membership.clock(), radio: None, store };
         let (daemon, _, task) = Daemon::start_on(config, platform).await?;
-        let bank = BankLink::start(daemon.clone(), membership);
+        let bank = BankLink::start_with(daemon.clone(), membership, Arc::clone(&self.connectivity));
         let device =
             Device { daemon, network: network.id(), identity, bank: Some(Arc::clone(&bank)) };
         Ok(Node { bank, api: Embedded::new(device), task })

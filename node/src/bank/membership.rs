@@ -2,6 +2,7 @@
 
 use super::BankClient;
 use super::RelayedProblem;
+use super::data_plan::DataPlan;
 use super::time_jumps::Setting;
 use crate::daemon::Clock;
 use crate::home::{Home, HomeError};
@@ -34,6 +35,8 @@ pub(super) struct Stored {
     page_port: Option<u16>,
     /// The payee that each bound voucher was signed over to, by voucher number.
     vouchers: BTreeMap<String, String>,
+    #[serde(default)]
+    pub(super) data_plan: DataPlan,
 }
 
 impl Stored {
@@ -79,6 +82,7 @@ impl Membership {
             boxes: Vec::new(),
             page_port: None,
             vouchers: BTreeMap::new(),
+            data_plan: DataPlan::default(),
         });
         client.origin().clone_into(&mut stored.enrolment.origin);
         let ahead_s = stored.clock_ahead_ms / 1_000;

@@ -1,45 +1,82 @@
-//! Keeps a WebSocket link to the bank or a village box open, reconnecting with backoff.
+//! Keeps a WebSocket link to the bank or a village box open while it is needed, reconnecting with
+//! backoff.
 
+use super::data_plan::{Connectivity, Schedule};
 use super::{BankClient, Membership};
 use crate::daemon::{Daemon, Remote};
 use futures::StreamExt;
+use futures::future::OptionFuture;
 use hundi_service::near;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
 const RETRY_MIN: Duration = Duration::from_millis(500);
 const RETRY_MAX: Duration = Duration::from_secs(10);
+/// The same while nobody waits and each attempt costs data.
+const METERED_RETRY_MAX: Duration = Duration::from_secs(120);
 
 /// Controls the task of one link. Dropping it closes the link.
-pub(super) struct Uplink(watch::Sender<()>);
+pub(super) struct Uplink {
+    control: watch::Sender<()>,
+    is_resting: Arc<AtomicBool>,
+}
 
 impl Uplink {
-    pub(super) fn start(daemon: Daemon, membership: Arc<Membership>, remote: Remote) -> Self {
-        let (control, signal) = watch::channel(());
-        tokio::spawn(run(daemon, membership, remote, signal));
-        Self(control)
+    pub(super) fn start(
+        daemon: Daemon,
+        membership: Arc<Membership>,
+        connectivity: Arc<Connectivity>,
+        remote: Remote,
+    ) -> Self {
+        let ((control, signal), is_resting) = (watch::channel(()), Arc::default());
+        tokio::spawn(run(
+            daemon,
+            membership,
+            connectivity,
+            remote,
+            signal,
+            Arc::clone(&is_resting),
+        ));
+        Self { control, is_resting }
     }
 
-    /// Abandons the current connection or backoff, and connects at once.
+    /// Whether the link is closed to save data, and not because of a failure.
+    pub(super) fn is_resting(&self) -> bool {
+        self.is_resting.load(Ordering::Relaxed)
+    }
+
+    /// Abandons the current connection or backoff, and connects at once if the link is needed.
     pub(super) fn reconnect(&self) {
-        self.0.send_replace(());
+        self.control.send_replace(());
     }
 }
 
 async fn run(
     daemon: Daemon,
     membership: Arc<Membership>,
+    connectivity: Arc<Connectivity>,
     remote: Remote,
     mut signal: watch::Receiver<()>,
+    is_resting: Arc<AtomicBool>,
 ) {
     let client = match &remote {
         Remote::Bank => membership.client.clone(),
         Remote::Box(name) => BankClient::new(format!("http://{}:{}", name.host(), near::PORT)),
     };
     let (mut retry, mut last_failure) = (RETRY_MIN, String::new());
+    // A box is on the local network, which costs nothing.
+    let mut schedule = (remote == Remote::Bank).then(|| Schedule::new(&daemon, &connectivity));
     loop {
+        if let Some(schedule) = &mut schedule {
+            tokio::select! {
+                () = schedule.needed() => {}
+                () = async { while signal.changed().await.is_ok() {} } => return,
+            }
+        }
+        is_resting.store(false, Ordering::Relaxed);
         // A copy, so that the signal also ends the backoff below.
         let mut interrupt = signal.clone();
         let open = async {
@@ -55,8 +92,19 @@ async fn run(
                 Ok(socket) => {
                     last_failure.clear();
                     let since = Instant::now();
-                    let socket = Box::pin(socket.take_until(interrupt.changed()));
-                    daemon.run_uplink(socket, remote.clone()).await;
+                    let end = async {
+                        let idle = OptionFuture::from(schedule.as_mut().map(Schedule::idle));
+                        tokio::select! {
+                            _ = interrupt.changed() => {}
+                            Some(()) = idle => {}
+                        }
+                    };
+                    daemon.run_uplink(Box::pin(socket.take_until(end)), remote.clone()).await;
+                    if schedule.as_ref().is_some_and(Schedule::is_resting) {
+                        is_resting.store(true, Ordering::Relaxed);
+                        retry = RETRY_MIN;
+                        continue;
+                    }
                     if since.elapsed() > RETRY_MAX {
                         retry = RETRY_MIN;
                     }
@@ -71,7 +119,8 @@ async fn run(
         retry = match timeout(retry, signal.changed()).await {
             Ok(Ok(())) => RETRY_MIN,
             Ok(Err(_dropped)) => return,
-            Err(_elapsed) => (retry * 2).min(RETRY_MAX),
+            Err(_elapsed) if connectivity.state().holds() => (retry * 2).min(RETRY_MAX),
+            Err(_elapsed) => (retry * 2).min(METERED_RETRY_MAX),
         };
     }
 }

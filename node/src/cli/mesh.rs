@@ -1,12 +1,13 @@
 //! Mesh commands: `peers`, `status`, `export` and `import`.
 
 use anyhow::Context;
-use hundi_api::mesh::{Bluetooth, Imported, Peer, Peers, Status};
+use hundi_api::mesh::{Bluetooth, Imported, NodeStatus, Peer, Peers};
 use hundi_node::client::Client;
-use hundi_node::command_line::{EXIT_REFUSED, Failure, Report};
+use hundi_node::command_line::{EXIT_REFUSED, Failure, Report, limits_reached, paragraph};
 use hundi_transports::container;
 use serde_json::json;
 use std::path::Path;
+use std::time::{Duration, UNIX_EPOCH};
 
 pub(super) fn peers(client: &Client) -> Result<Report, Failure> {
     let answer: Peers = client.get("/v1/peers")?;
@@ -32,7 +33,8 @@ pub(super) fn peers(client: &Client) -> Result<Report, Failure> {
 }
 
 pub(super) fn status(client: &Client) -> Result<Report, Failure> {
-    let status: Status = client.get("/v1/status")?;
+    let whole: NodeStatus = client.get("/v1/status")?;
+    let (status, mesh) = (&whole.base, &whole.mesh);
     let listen: Vec<String> = status.listen.iter().map(ToString::to_string).collect();
     let mut shown = format!(
         "author    {}\nnetwork   {}\ndigest    {}\nlistening {}\nauthors   {}\nentries   {}\nlinks     {}\nproofs    {}\nfrozen    {}\n",
@@ -46,6 +48,18 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
         status.proofs.join(", "),
         status.frozen.join(", "),
     );
+    let alerts = match mesh
+        .alerts
+        .as_of
+        .map(|at| UNIX_EPOCH + Duration::from_secs(at))
+        .map(humantime::format_rfc3339_seconds)
+    {
+        Some(time) => format!("{} stopped phones known, complete as of {time}", mesh.alerts.live),
+        None => {
+            "the list of stopped phones is incomplete: connect to the bank or a neighbour".into()
+        }
+    };
+    shown += &(paragraph("alerts    ", &alerts) + &limits_reached(&mesh.limits_reached));
     shown += &match &status.bluetooth {
         None => String::new(),
         Some(Bluetooth::Starting) => "bluetooth starting\n".to_owned(),
@@ -58,7 +72,7 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
              directory, and have your bank enrol it\n",
         );
     }
-    Ok(Report::answered(shown, &status))
+    Ok(Report::answered(shown, &whole))
 }
 
 pub(super) fn export(client: &Client, file: &Path) -> Result<Report, Failure> {

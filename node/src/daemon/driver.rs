@@ -13,8 +13,10 @@ use crate::disk;
 use crate::store::{ReadError, Store};
 use bluetooth::BluetoothState;
 use hundi_engine::ask;
+use hundi_engine::control::LinkRole;
 use hundi_engine::{
-    Acceptance, Answer, Command, Engine, Event, Input, LinkId, LinkKind, Output, Payload,
+    Acceptance, Answer, Command, Control, Engine, Event, Input, LinkId, LinkKind, Output, Outputs,
+    Payload,
 };
 use hundi_ledger::id::Hash;
 use hundi_ledger::replica::{Key, Shelf};
@@ -28,7 +30,7 @@ use std::collections::{HashMap, VecDeque};
 use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
@@ -57,6 +59,7 @@ pub(super) type DeferredReply = Box<dyn FnOnce() + Send>;
 /// What others ask of the task.
 pub(super) enum Request {
     Command { command: Box<Command>, reply: oneshot::Sender<Answer> },
+    Control(Control),
     Ask(EngineQuery),
     Items { reply: oneshot::Sender<Vec<Vec<u8>>> },
     Peers { reply: oneshot::Sender<Vec<Peer>> },
@@ -79,6 +82,13 @@ enum Action {
     Event(Event, Option<Vec<u8>>),
 }
 
+/// How often the driver's own limits were reached.
+#[derive(Debug, Default)]
+pub(super) struct Counters {
+    pub(super) send_queue: AtomicU64,
+    pub(super) gossip: AtomicU64,
+}
+
 pub(super) struct Driver {
     engine: Engine,
     overlay: Overlay,
@@ -86,6 +96,9 @@ pub(super) struct Driver {
     free_bytes_min: u64,
     links: Links,
     pub(super) uplinks: Uplinks,
+    pub(super) counters: Arc<Counters>,
+    /// Whether this node is a gateway that filters its peers.
+    filters: bool,
     clock: Clock,
     gossip: mpsc::Sender<Gossip>,
     batches: mpsc::Sender<Batch>,
@@ -131,6 +144,8 @@ impl Driver {
             free_bytes_min,
             links: Links::new(transports),
             uplinks: Uplinks::default(),
+            counters: Arc::default(),
+            filters: false,
             clock: Clock::default(),
             gossip,
             batches,
@@ -162,11 +177,15 @@ impl Driver {
     /// what Bluetooth does.
     pub(super) async fn run(
         mut self,
+        controls: Vec<Control>,
         events: libp2p::Events,
         mut air: Option<ble::Events>,
         pages: websocket::Events,
         inbox: mpsc::Receiver<Request>,
     ) -> Result<(), StoreFailed> {
+        for control in controls {
+            self.control(control).await;
+        }
         let ended = self.serve(events, &mut air, pages, inbox).await;
         self.leave_air(air).await;
         self.links.leave_pages().await;
@@ -263,6 +282,7 @@ impl Driver {
                 self.answers.insert(self.commands, reply);
                 self.input(Input::Command { id: self.commands, command: *command }).await;
             }
+            Request::Control(control) => self.control(control).await,
             Request::Ask(question) => {
                 let tell = question(&self.engine, &self.overlay);
                 self.tell_when_durable(tell);
@@ -323,17 +343,26 @@ impl Driver {
             }
             libp2p::Event::LinkUp { info, remote, .. } => {
                 let link = Carrier::Libp2p.number(info.link);
+                self.mark_if_listed(info.link).await;
                 self.link_up(link, remote.to_string(), info, LinkKind::Gossip).await;
             }
             libp2p::Event::LinkDown { link, .. } => {
                 self.link_down(Carrier::Libp2p.number(link)).await;
             }
             libp2p::Event::Message { link, bytes } => {
+                self.mark_if_listed(link).await;
                 let link = Carrier::Libp2p.number(link);
+                self.input(Input::Message { link, bytes }).await;
+            }
+            // A gateway forwards no gossip, and answers whoever hands in an entry.
+            libp2p::Event::Gossip { message, bytes, link: Some(link) } if self.filters => {
+                self.gossip(Gossip::Validate(message, libp2p::Acceptance::Ignore));
+                let (link, bytes) = (Carrier::Libp2p.number(link), [&[TAG_ITEM], &*bytes].concat());
                 self.input(Input::Message { link, bytes }).await;
             }
             libp2p::Event::Gossip { message, bytes, .. } => {
                 if self.waiting.len() >= GOSSIP_WAITING_MAX {
+                    self.counters.gossip.fetch_add(1, Ordering::Relaxed);
                     return; // Not judged, so not forwarded; deferring to reconciliation.
                 }
                 self.gossip_handles += 1;
@@ -373,6 +402,9 @@ impl Driver {
                         None if self.engine.is_box() => (Peer::PAGE, LinkKind::Post),
                         None => (Peer::PAGE, LinkKind::Bank),
                     };
+                    if address == Peer::BANK {
+                        self.control(Control::Role { link, role: LinkRole::Uplink }).await;
+                    }
                     self.link_up(link, address.to_owned(), info, kind).await;
                 }
                 LinkEvent::Message { link, bytes } => {
@@ -391,6 +423,15 @@ impl Driver {
         self.input(Input::LinkUp { link, handshake_hash, initiator, kind }).await;
     }
 
+    /// Tells the engine once that a link is with a listed peer. The list may be set after the link
+    /// has come up.
+    async fn mark_if_listed(&mut self, link: hundi_transports::link::LinkId) {
+        if self.links.take_newly_listed(link) {
+            let link = Carrier::Libp2p.number(link);
+            self.control(Control::Role { link, role: LinkRole::Listed }).await;
+        }
+    }
+
     async fn link_down(&mut self, link: LinkId) {
         self.links.down(link);
         self.uplinks.remove(link);
@@ -399,11 +440,22 @@ impl Driver {
 
     /// Hands one input to the engine and carries out what follows.
     async fn input(&mut self, input: Input) {
+        self.step(|engine, now_ms, entropy, shelf| engine.handle(now_ms, entropy, input, shelf))
+            .await;
+    }
+
+    async fn control(&mut self, control: Control) {
+        self.filters |= matches!(control, Control::Filter { .. });
+        self.step(|engine, now_ms, entropy, shelf| engine.control(now_ms, entropy, control, shelf))
+            .await;
+    }
+
+    async fn step(&mut self, call: impl FnOnce(&mut Engine, u64, [u8; 32], &Overlay) -> Outputs) {
         let Ok(entropy) = fresh_entropy() else {
             tracing::error!("the system's random source failed: dropped a message or command");
             return;
         };
-        let outputs = self.engine.handle(self.clock.now_ms(), entropy, input, &self.overlay);
+        let outputs = call(&mut self.engine, self.clock.now_ms(), entropy, &self.overlay);
         self.unreadable = self.overlay.take_failure();
         if self.unreadable.is_some() {
             return; // Nothing that rests on it is stored or said.
@@ -484,6 +536,7 @@ impl Driver {
                 Action::Send(link, message) => {
                     if self.links.send(link, message) {
                         tracing::info!(link = link.0, "closing a link: its peer is too slow");
+                        self.counters.send_queue.fetch_add(1, Ordering::Relaxed);
                         self.links.close(link);
                     }
                 }
@@ -532,6 +585,7 @@ impl Driver {
 
     fn gossip(&self, what: Gossip) {
         if self.gossip.try_send(what).is_err() {
+            self.counters.gossip.fetch_add(1, Ordering::Relaxed);
             tracing::debug!("gossip queue full: deferring to reconciliation");
         }
     }

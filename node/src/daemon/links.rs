@@ -5,7 +5,7 @@ use hundi_transport_ble as ble;
 use hundi_transport_libp2p as libp2p;
 use hundi_transport_websocket as websocket;
 use hundi_transports::link as wire;
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::time::SystemTime;
 use tokio::sync::mpsc;
 
@@ -102,11 +102,13 @@ struct Link {
 pub(super) struct Links {
     transports: Transports,
     links: HashMap<LinkId, Link>,
+    /// The links that are known to be with listed peers.
+    listed: HashSet<LinkId>,
 }
 
 impl Links {
     pub(super) fn new(transports: Transports) -> Self {
-        Self { transports, links: HashMap::new() }
+        Self { transports, links: HashMap::new(), listed: HashSet::new() }
     }
 
     pub(super) fn up(&mut self, link: LinkId, address: String) {
@@ -126,6 +128,12 @@ impl Links {
 
     pub(super) fn down(&mut self, link: LinkId) {
         self.links.remove(&link);
+        self.listed.remove(&link);
+    }
+
+    /// Whether a libp2p link is with a listed peer, the first time that this is so.
+    pub(super) fn take_newly_listed(&mut self, link: wire::LinkId) -> bool {
+        self.transports.libp2p.is_listed(link) && self.listed.insert(Carrier::Libp2p.number(link))
     }
 
     /// Queues a message. Returns whether the link has to be let go, because its queue is full.

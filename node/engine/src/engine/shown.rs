@@ -117,6 +117,16 @@ impl Engine {
         keys
     }
 
+    /// The keys of the undecided entries in the core. `shelf` as in [`Engine::handle`].
+    pub fn undecided_keys(&self, shelf: &dyn Shelf) -> Vec<Key> {
+        let (replica, view, mut keys) = (self.replica(), self.view(shelf), Vec::new());
+        for (id, _) in replica.undecided() {
+            let author = replica.peek(id, &view);
+            keys.extend(author.iter().flat_map(|it| it.entries()).map(|it| Key::Entry(*id, it.id)));
+        }
+        keys
+    }
+
     /// Whether it is a village's box: then pages link with it by [`crate::LinkKind::Post`].
     pub fn is_box(&self) -> bool {
         self.post.is_some()

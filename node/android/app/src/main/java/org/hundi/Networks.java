@@ -54,6 +54,11 @@ final class Networks {
         return defaultNetwork.handle();
     }
 
+    /** Whether the default network costs money. Until Android says otherwise, it does. */
+    boolean isMetered() {
+        return !defaultNetwork.unmetered;
+    }
+
     /** Sends new sockets through the default network at once. Any thread may call this. */
     synchronized void unbind() {
         app.getSystemService(ConnectivityManager.class).bindProcessToNetwork(null);
@@ -79,6 +84,7 @@ final class Networks {
     private final class Tracker extends ConnectivityManager.NetworkCallback {
         private Network current;
         private boolean validated;
+        private boolean unmetered;
 
         long handle() {
             return current == null ? 0 : current.getNetworkHandle();
@@ -92,8 +98,11 @@ final class Networks {
 
         @Override
         public void onCapabilitiesChanged(Network network, NetworkCapabilities capabilities) {
-            if (validated != capabilities.hasCapability(NetworkCapabilities.NET_CAPABILITY_VALIDATED)) {
-                validated = !validated;
+            boolean isValidated = capabilities.hasCapability(NetworkCapabilities.NET_CAPABILITY_VALIDATED);
+            boolean isUnmetered = capabilities.hasCapability(NetworkCapabilities.NET_CAPABILITY_NOT_METERED);
+            if (validated != isValidated || unmetered != isUnmetered) {
+                validated = isValidated;
+                unmetered = isUnmetered;
                 app.node.refresh();
             }
         }

@@ -37,6 +37,7 @@ final class Platform {
                 "keystore", keystore,
                 "wifi_network", networks.wifiHandle(),
                 "default_network", networks.defaultHandle(),
+                "metered", networks.isMetered(),
                 "signals", Integrity.signals(app));
     }
 
