@@ -205,9 +205,11 @@ impl Work<'_> {
         (found, records.into_iter().map(|(_, item)| item).collect())
     }
 
-    /// Whether an item is this bank's, its authors', or about its authors' entries.
+    /// Whether an item is this bank's, its authors', or about its authors' entries. Cards are no
+    /// part of the books.
     fn concerns(&self, item: &Item) -> bool {
         let bank = match (item, item.subject()) {
+            (Item::Grant(grant), _) if grant.is_card() => return false,
             (Item::Receipt(receipt), _) => receipt.payer_bank,
             (_, Subject::Bank(bank)) => bank,
             (_, Subject::Author(author)) => author.bank,

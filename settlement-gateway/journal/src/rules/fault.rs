@@ -67,6 +67,10 @@ impl Work<'_> {
                 let bytes = record.encode();
                 known(state.certificates.contains(&bytes))
             }
+            // Cards are signed outside the journal, and authorise nothing.
+            Item::Grant(record) if record.author.bank == state.bank && record.is_card() => {
+                Finding::Known
+            }
             Item::Grant(record) if record.author.bank == state.bank => {
                 let grant = state.grant(&record.author.key, record.serial);
                 known(grant.is_some_and(|grant| grant.id == id))

@@ -25,6 +25,9 @@ use hundi_ledger::record::item::Item;
 use hundi_ledger::record::{VERSION, sign};
 use hundi_ledger::sign::check_key;
 
+/// The highest serial of a grant. The one above it belongs to cards ([`Grant::is_card`]).
+const SERIAL_MAX: u16 = u16::MAX - 1;
+
 impl Work<'_> {
     pub(crate) fn enrol(
         &mut self,
@@ -120,7 +123,7 @@ impl Work<'_> {
         let last = author.grants.keys().next_back().map_or(0, |serial| serial.0);
         let last = last.max(author.serial_above.0);
         // The counts include the enrolment grant, hence `>` rather than `>=`.
-        if alive > GRANTS_PER_AUTHOR_MAX || open.count() > GRANTS_HELD_MAX || last == u16::MAX {
+        if alive > GRANTS_PER_AUTHOR_MAX || open.count() > GRANTS_HELD_MAX || last >= SERIAL_MAX {
             return Err(IssueGrantError::TooMany.into());
         }
         if let Some(until) = author.crowded_until() {
