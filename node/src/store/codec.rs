@@ -8,7 +8,7 @@ use super::limits::{
 /// The format of a new store.
 pub(super) const FORMAT: u16 = 1;
 /// The latest readable format. Later formats have the layout of format 1, and only keep earlier programs out.
-pub(super) const FORMAT_MAX: u16 = 5;
+pub(super) const FORMAT_MAX: u16 = 6;
 const MAGIC: &[u8; 8] = b"hundiseg";
 const FRAME_MAGIC: &[u8; 4] = b"hfrm";
 /// Header without the list of older segments and the tag.

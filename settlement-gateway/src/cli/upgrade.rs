@@ -4,6 +4,7 @@ use super::holds::FROZEN_ADVICE;
 use anyhow::anyhow;
 use hundi_gateway::dto::status::Status;
 use hundi_gateway::dto::upgrade::Upgrade;
+use hundi_journal::event::CARDS_FORMAT;
 use hundi_node::client::{Client, ClientError};
 use hundi_node::command_line::{Failure, Report, paragraph};
 use serde_json::json;
@@ -36,8 +37,10 @@ pub(super) fn execute(client: &Client) -> Result<Report, Failure> {
 pub(super) fn advice(upgrade: &Upgrade) -> Option<&'static str> {
     upgrade.is_pending.then_some(if upgrade.format == 1 {
         "pending: changes to vouchers, tokens, shared bills and held payments get 503. Replace all gateways, then run `hundi-gateway upgrade`"
+    } else if upgrade.format == CARDS_FORMAT - 1 {
+        "pending: customers' names are still published to every device. Replace all gateways, then run `hundi-gateway upgrade`"
     } else if upgrade.format < upgrade.supported {
-        "pending: delegations, aliases, consents and voucher cancellations get 503. Replace all gateways, then run `hundi-gateway upgrade`"
+        "pending: names are still published to every device, and the features of later formats get 503. Replace all gateways, then run `hundi-gateway upgrade`"
     } else {
         "not finished: run `hundi-gateway upgrade`"
     })

@@ -9,7 +9,7 @@ use crate::books::transaction::{Key, Transaction};
 use crate::input::GrantTerms;
 use crate::limits::DISCLOSURE_SECONDS;
 use crate::refusal::HandleError;
-use crate::state::event::Change;
+use crate::state::event::{CARDS_FORMAT, Change};
 use crate::state::{EntryStatus, GrantState, Source};
 use crate::work::Work;
 use alloc::boxed::Box;
@@ -173,10 +173,13 @@ impl Work<'_> {
 
     fn sign_grant(
         &mut self,
-        grant: Grant,
+        mut grant: Grant,
         source: Source,
         transactions: Vec<Transaction>,
     ) -> Result<(), IssueGrantError> {
+        if self.bank.format() >= CARDS_FORMAT && grant.is_named() {
+            grant.display_name = None;
+        }
         let signed = sign(&self.bank.network.id(), grant, &*self.keys.issue)?.into_inner();
         let mut grant = Grant::clone(&signed);
         grant.display_name = None;

@@ -26,7 +26,11 @@ use hundi_ledger::record::freeze::FreezeReason;
 use hundi_ledger::record::grant::Grant;
 
 /// The newest journal format that this release reads and writes.
-pub const FORMAT: u16 = 5;
+pub const FORMAT: u16 = 6;
+
+/// The first format in which names travel in cards ([`Grant::is_card`]) instead of grants. It adds
+/// no event, and only locks out earlier gateways, which a card would halt.
+pub const CARDS_FORMAT: u16 = 6;
 
 const CONTEXT: &str = "hundi v1 journal event";
 

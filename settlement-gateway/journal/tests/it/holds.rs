@@ -109,10 +109,11 @@ fn holds_wait_for_the_activation_which_is_repeatable() {
     assert_eq!(world.open_hold(sheet()), Err(HandleError::FormatInactive));
     let mut raise =
         |version| world.handle(Input::RaiseFormat { version }).map(|it| it.events.len());
-    assert_eq!([raise(6), raise(2), raise(2)], [Err(HandleError::Unsupported), Ok(1), Ok(0)]);
+    assert_eq!([raise(7), raise(2), raise(2)], [Err(HandleError::Unsupported), Ok(1), Ok(0)]);
     assert_eq!([raise(3), raise(3), raise(2)], [Ok(1), Ok(0), Ok(0)]);
     assert_eq!([raise(4), raise(4), raise(3)], [Ok(1), Ok(0), Ok(0)]);
     assert_eq!([raise(5), raise(5), raise(4)], [Ok(1), Ok(0), Ok(0)]);
+    assert_eq!([raise(6), raise(6), raise(5)], [Ok(1), Ok(0), Ok(0)]);
     let escrow = world.open_hold(sheet()).unwrap().account();
     assert!(world.operate(OperationKind::Transfer { from: escrow, to: customer(2) }, 1).is_err());
     assert_eq!(world.operate(OperationKind::Withdraw(escrow), 1), Err(HoldError::Escrow.into()));

@@ -77,7 +77,7 @@ pub(super) fn hasty<T>(
 pub(super) fn server() -> (Server, Address) {
     let server = Server::start(None).unwrap();
     let address = address(server.dir());
-    assert_eq!(Postgres::migrate(&address, options(), network().id()).unwrap(), [1, 2, 3, 4, 5]);
+    assert_eq!(Postgres::migrate(&address, options(), network().id()).unwrap(), [1, 2, 3, 4, 5, 6]);
     (server, address)
 }
 
@@ -281,7 +281,7 @@ fn tables_are_made_once_and_only_for_their_network() {
         let all: Vec<_> = (0..4).map(|_| scope.spawn(migrate)).collect();
         all.into_iter().map(|one| one.join().unwrap()).collect()
     });
-    assert_eq!(migrated.iter().sum::<usize>(), 5);
+    assert_eq!(migrated.iter().sum::<usize>(), 6);
     open(network().id()).unwrap();
     assert!(matches!(open(NetworkId([9; 32])), Err(StoreError::OtherNetwork { .. })));
 }

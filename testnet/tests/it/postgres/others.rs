@@ -86,7 +86,7 @@ fn a_migration_may_take_longer_than_a_unit_of_work() {
     run(&server, SLOW_INDEX);
     let address = address(server.dir());
     let done = hasty(2, |options| Postgres::migrate(&address, options, network().id()));
-    assert_eq!(done.unwrap(), [1, 2, 3, 4, 5]);
+    assert_eq!(done.unwrap(), [1, 2, 3, 4, 5, 6]);
 }
 
 /// A server that follows another one has what that one had a moment ago.

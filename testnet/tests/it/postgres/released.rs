@@ -53,7 +53,7 @@ fn holds_of_format_1_wait_for_the_upgrade_while_payments_continue() {
 
     assert_eq!(
         run(&["status"])["upgrade"],
-        json!({ "format": 1, "supported": 5, "is_pending": true })
+        json!({ "format": 1, "supported": 6, "is_pending": true })
     );
     assert_eq!(run(&["hold", "list"]), stored["holds"]);
     assert!(matches!(take(), Err(ClientError::Refused { status: 503, .. })));
@@ -61,7 +61,7 @@ fn holds_of_format_1_wait_for_the_upgrade_while_payments_continue() {
     assert!(matches!(large, Err(ClientError::Refused { status: 503, .. })));
     run(&["account", "fund", shop.as_str().unwrap(), "5"]);
     for _ in 0..2 {
-        assert_eq!(run(&["upgrade"]), json!({ "format": 5, "supported": 5, "is_pending": false }));
+        assert_eq!(run(&["upgrade"]), json!({ "format": 6, "supported": 6, "is_pending": false }));
     }
     assert_eq!(run(&["hold", "list"]), stored["holds"]);
     assert_eq!(take().unwrap()["amount_minor"], 10_000);
