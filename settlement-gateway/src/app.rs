@@ -221,6 +221,7 @@ pub async fn build_with_options(
         daemon: daemon.clone(),
         bank: bank.clone(),
         journal: Arc::clone(&journal),
+        cards: crate::bank::cards::CardIssuer::new(&bank, &journal, &register, &keys),
         network: network.id(),
         number,
         rescan,

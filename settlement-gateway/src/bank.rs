@@ -2,9 +2,11 @@
 //! verification, signing, journal commits, archiving and peer-to-peer (mesh) traffic.
 
 pub mod archiver;
+pub(crate) mod cards;
 pub mod handle;
 pub(crate) mod high_water;
 pub(crate) mod mesh;
+mod own_cards;
 mod payee_notices;
 mod pipeline;
 mod signer;

@@ -7,6 +7,7 @@ pub(crate) mod breaker;
 pub mod clock;
 pub mod decimal;
 pub(crate) mod delegate_mark;
+pub(crate) mod display_name;
 pub(crate) mod drain;
 pub mod format;
 pub(crate) mod house;

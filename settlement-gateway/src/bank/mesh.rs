@@ -5,6 +5,7 @@
 //! The bounded queues cannot deadlock, because the waits form no cycle: the bank thread waits for
 //! the publishing task, that task waits for the mesh node, and the node waits for neither.
 
+use super::cards::CardIssuer;
 use super::handle::{AskBankError, BankHandle};
 use super::payee_notices::PayeeNotifier;
 use super::task;
@@ -68,6 +69,7 @@ pub(crate) struct Intake {
     pub(crate) daemon: Daemon,
     pub(crate) bank: BankHandle,
     pub(crate) journal: Arc<dyn JournalStore>,
+    pub(crate) cards: CardIssuer,
     pub(crate) network: NetworkId,
     pub(crate) number: BankNumber,
     pub(crate) rescan: Duration,
@@ -83,8 +85,8 @@ impl Intake {
         let (daemon, bank, journal) =
             (self.daemon.clone(), self.bank.clone(), Arc::clone(&self.journal));
         let (of, wake) = ((self.network, self.number), Arc::clone(&self.wake_notifier));
-        let notifier =
-            PayeeNotifier::new(daemon, bank, journal, of, wake, self.monitor.clock.clone());
+        let (cards, clock) = (self.cards.clone(), self.monitor.clock.clone());
+        let notifier = PayeeNotifier::new(daemon, bank, journal, cards, of, wake, clock);
         tokio::select! {
             () = self.listen(listener) => {}
             // Never complete this branch, so that `listen` keeps submitting payments even if the

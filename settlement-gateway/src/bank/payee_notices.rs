@@ -7,9 +7,14 @@
 //! Each device's delivery cursor is stored with the journal, so any gateway can resume from it. The
 //! cursor advances once the phone replies to a sync message sent after the notification, which
 //! shows that the notification arrived.
+//!
+//! A notification includes the payer's name card. The same task sends each phone its own
+//! ([`super::own_cards`]).
 
+use super::cards::{CardError, CardIssuer};
 use super::handle::{AskBankError, BankHandle};
-use crate::base::bounds::{PAYEE_NOTICE_INTERVAL, UNACKED_NOTICES_MAX};
+use super::own_cards::OwnCards;
+use crate::base::bounds::{CARD_CHECK_INTERVAL, PAYEE_NOTICE_INTERVAL, UNACKED_NOTICES_MAX};
 use crate::base::clock::Clock;
 use crate::storage::journal::{JournalStore, StoreError};
 use hundi_journal::input::Input;
@@ -18,7 +23,9 @@ use hundi_journal::news::{
 };
 use hundi_journal::past::{EventHistory, Topic};
 use hundi_ledger::id::{AuthorId, BankNumber, NetworkId, PublicKey};
+use hundi_ledger::record::item::{Item, Subject};
 use hundi_node::daemon::Daemon;
+use hundi_node::engine::limits::PUBLISH_ITEMS_MAX;
 use hundi_node::engine::{LinkId, Peer, ask};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -36,6 +43,8 @@ pub(crate) struct PayeeNotifier {
     daemon: Daemon,
     bank: BankHandle,
     journal: Arc<dyn JournalStore>,
+    cards: CardIssuer,
+    own_cards: OwnCards,
     network: NetworkId,
     number: BankNumber,
     /// Signalled when a phone may have finished syncing or a payment may have arrived.
@@ -88,6 +97,7 @@ impl PayeeNotifier {
         daemon: Daemon,
         bank: BankHandle,
         journal: Arc<dyn JournalStore>,
+        cards: CardIssuer,
         (network, number): (NetworkId, BankNumber),
         wake: Arc<Notify>,
         clock: Clock,
@@ -96,6 +106,8 @@ impl PayeeNotifier {
             daemon,
             bank,
             journal,
+            cards,
+            own_cards: OwnCards::default(),
             network,
             number,
             wake,
@@ -109,9 +121,15 @@ impl PayeeNotifier {
     /// gateway shuts down.
     pub(crate) async fn run(mut self) {
         loop {
-            self.wake.notified().await;
-            if matches!(self.notify_all().await, Err(RoundError::Stopping)) {
+            let woken = tokio::time::timeout(CARD_CHECK_INTERVAL, self.wake.notified()).await;
+            if woken.is_ok() && matches!(self.notify_all().await, Err(RoundError::Stopping)) {
                 return;
+            }
+            match self.own_cards.deliver(&self.cards, &self.daemon, self.clock.now()).await {
+                Ok(true) => self.wake.notify_one(),
+                Ok(false) => {}
+                Err(CardError::Bank(AskBankError::Stopping)) => return,
+                Err(error) => tracing::warn!(%error, "name cards are delayed"),
             }
             tokio::time::sleep(PAYEE_NOTICE_INTERVAL).await;
         }
@@ -198,6 +216,7 @@ impl PayeeNotifier {
         self.links.retain(|id, held| {
             told.get(id).is_some_and(|peer| peer.author == Some(held.payee.author))
         });
+        self.own_cards.retain(|id| self.links.contains_key(id));
         let mut moved = Vec::new();
         for (id, held) in &mut self.links {
             let acknowledged = told.get(id).map_or(0, |peer| peer.told);
@@ -245,6 +264,7 @@ impl PayeeNotifier {
             let delivery_state =
                 DeliveryState { payee, cursor, sent: VecDeque::new(), checked_up_to: 0 };
             self.links.insert(link, delivery_state);
+            self.own_cards.add(link, payee);
         }
         let Some(held) = self.links.get(&link).filter(|held| held.checked_up_to < past.last())
         else {
@@ -259,6 +279,7 @@ impl PayeeNotifier {
         // get a statement for the rest.
         let more = more || (payments > 0 && !unnamed.is_empty());
         if !items.is_empty() {
+            let items = self.with_payers_cards(items).await;
             let told = self.daemon.command(ask::Tell { link, items }).await;
             let Some(at) = told.map_err(|_| RoundError::Stopping)? else {
                 return Ok(()); // The peer is syncing again or has disconnected.
@@ -278,6 +299,29 @@ impl PayeeNotifier {
             self.wake.notify_one();
         }
         Ok(())
+    }
+
+    /// Puts the card of each payer that shows its name directly before that payer's items. Names
+    /// are optional, so a failed lookup does not delay the notification.
+    async fn with_payers_cards(&self, items: Vec<Vec<u8>>) -> Vec<Vec<u8>> {
+        let payer_of = |bytes: &Vec<u8>| match Item::decode(&self.network, bytes).ok()?.subject() {
+            Subject::Author(author) => Some(author.key),
+            Subject::Bank(_) => None,
+        };
+        let payers: Vec<Option<PublicKey>> = items.iter().map(payer_of).collect();
+        let distinct: BTreeSet<PublicKey> = payers.iter().flatten().copied().collect();
+        // The node would drop the items beyond its limit.
+        let room = PUBLISH_ITEMS_MAX.saturating_sub(items.len());
+        let cards = self.cards.current(distinct.into_iter().take(room).collect()).await;
+        let warn = |error: &CardError| tracing::warn!(%error, "a payee is notified without names");
+        let mut cards = cards.inspect_err(warn).unwrap_or_default();
+        let mut all = Vec::new();
+        for (payer, item) in payers.into_iter().zip(items) {
+            let card = payer.and_then(|key| cards.remove(&key)).filter(|card| card.is_named());
+            all.extend(card.map(|card| Item::Grant(card).encode()));
+            all.push(item);
+        }
+        all
     }
 
     fn update_link(&mut self, link: LinkId, change: impl FnOnce(&mut DeliveryState)) {

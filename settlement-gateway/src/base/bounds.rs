@@ -142,6 +142,9 @@ pub(crate) const CLOCK_DRIFT_SECONDS_MAX: u64 = 60;
 /// interval are sent together.
 pub(crate) const PAYEE_NOTICE_INTERVAL: Duration = Duration::from_millis(500);
 
+/// Longest wait before a gateway notices that a connected device needs a new name card.
+pub(crate) const CARD_CHECK_INTERVAL: Duration = Duration::from_secs(2);
+
 /// Maximum payment notifications sent to one phone and not yet acknowledged: about 64 KB, which
 /// fills one round of the peer-to-peer sync protocol.
 pub(crate) const UNACKED_NOTICES_MAX: usize = 128;

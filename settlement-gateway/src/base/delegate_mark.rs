@@ -7,12 +7,12 @@ use hundi_journal::bank::Bank;
 use hundi_ledger::codec::{self, Text};
 use hundi_ledger::id::{PublicKey, Serial};
 use hundi_ledger::limits::NAME_BYTES_MAX;
-use hundi_ledger::record::grant::Grant;
+use hundi_ledger::record::grant::{DELEGATE_MARK, Grant};
 use hundi_ledger::record::{SIGNATURE_BYTES, Signed};
 
 /// The display name to enrol a delegate key with. It must never change.
 pub(crate) fn name() -> Option<Text<NAME_BYTES_MAX>> {
-    Text::new("delegate key").ok()
+    Text::new(DELEGATE_MARK).ok()
 }
 
 /// Whether a key was enrolled with the mark. The journal omits display names, but keeps the hash

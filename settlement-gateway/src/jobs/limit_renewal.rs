@@ -195,23 +195,3 @@ impl Renewer {
         Ok(later)
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use crate::service::offline::renewal::truncate_name;
-
-    #[test]
-    fn a_long_name_is_cut_between_graphemes_and_marked() {
-        assert_eq!(&*truncate_name("Ravi's Tea"), "Ravi's Tea");
-        let name = "श्री रामेश्वर प्रसाद जनरल स्टोर";
-        assert_eq!(&*truncate_name(name), "श्री रामेश्वर प्रसाद ज…");
-        assert_eq!(&*truncate_name(&"x".repeat(99)), "x".repeat(61) + "…");
-        assert_eq!(&*truncate_name(&"x".repeat(64)), "x".repeat(64));
-        assert_eq!(&*truncate_name(&"स्त्री".repeat(4)), "स्त्री".repeat(3) + "…");
-        let long = truncate_name(&"चाय ".repeat(20));
-        assert!(
-            long.len() <= 64 && long.starts_with("चाय चाय") && !long.ends_with(' '),
-            "{long:?}"
-        );
-    }
-}

@@ -1,5 +1,6 @@
 //! Offline payments: device limits, settlement, double spends and interbank clearing.
 
+pub(crate) mod cards;
 pub(crate) mod clearing;
 pub(crate) mod double_spends;
 pub(crate) mod exposure;

@@ -6,6 +6,7 @@
 //! PostgreSQL database. Both pass one test suite ([`conformance`]).
 
 pub(crate) mod aliases;
+pub(crate) mod cards;
 pub(crate) mod cash_debts;
 pub(crate) mod change_requests;
 pub mod collections;

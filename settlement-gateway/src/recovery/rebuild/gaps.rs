@@ -1,12 +1,12 @@
 //! Restore gap report: lists the data that is still missing after a restore.
 
 use super::{RebuildError, Target, frozen_holds};
+use crate::base::display_name::is_placeholder;
 use crate::config::settings::Settings;
 use crate::keys;
 use crate::recovery::operations_file::{Line, last_line};
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::EscrowId;
-use hundi_ledger::id::AuthorId;
 use hundi_ledger::money::Currency;
 use hundi_node::home::Home;
 use std::collections::BTreeSet;
@@ -33,11 +33,8 @@ pub fn find(home: &Home, settings: &Settings) -> Result<Gaps, RebuildError> {
     let target = Target::open(home, settings, keys::number(home)?)?;
     let bank = target.load()?;
     let rows = target.db.accounts()?.into_iter();
-    // A name that is the account's id or a device id is a placeholder left by a rebuild.
-    let named: BTreeSet<_> = rows
-        .filter(|(id, row)| row.name != id.to_string() && row.name.parse::<AuthorId>().is_err())
-        .map(|(id, _)| id)
-        .collect();
+    let named: BTreeSet<_> =
+        rows.filter(|(id, row)| !is_placeholder(id, &row.name)).map(|(id, _)| id).collect();
     let unnamed =
         bank.customers().keys().filter(|it| !named.contains(it) && EscrowId::of(it).is_none());
     Ok(Gaps {

@@ -7,6 +7,7 @@ use crate::service::accounts::manage::{find, show_account};
 use crate::service::command::{Call, Command, act, change};
 use crate::service::compat::tokens;
 use crate::service::error::Problem;
+use crate::service::offline::cards;
 use crate::service::posting::holds;
 use crate::service::risk::auto_limits;
 use crate::service::safety::recovery_records::{self, Fact};
@@ -36,6 +37,7 @@ async fn rename(Call { app, at: account, .. }: Call, body: Rename) -> Result<Acc
     });
     renamed.await?;
     app.state.invalidate_caches();
+    cards::announce_change(&app, customer).await;
     show_account(&app, customer, row).await
 }
 

@@ -1,7 +1,7 @@
 //! Standing offline limits: per-device spending limits that renew automatically until changed.
 
 use super::renewal::{build_renewal, guardian_cap};
-use super::{grants, integrity, supervised};
+use super::{cards, grants, integrity, supervised};
 use crate::dto::grants::{Device, StandingLimit};
 use crate::dto::guardians::Allowance;
 use crate::dto::limits::{Limit, Limits, SetLimit};
@@ -73,15 +73,15 @@ pub(crate) async fn set_limit(
     let lookup = app.bank.ask(move |bank| {
         let author = bank.authors().get(&key);
         let is_frozen = author.is_some_and(|author| author.freeze.is_some());
-        (author.map(|author| author.undecided_from()), is_frozen, bank.fault().is_some())
+        (author.map(|it| (it.customer, it.undecided_from())), is_frozen, bank.fault().is_some())
     });
-    let (since, is_frozen, is_stopped) = lookup.await?;
+    let (enrolled, is_frozen, is_stopped) = lookup.await?;
     if is_stopped {
         // The books are halted by a fault. Fail before storing the limit, or this rejected request
         // would take effect when they resume.
         return Err(HandleError::Stopped.into());
     }
-    let Some(since) = since else {
+    let Some((account, since)) = enrolled else {
         let detail = format!("{author} is not enrolled: give its account and sealing key, too");
         return Err(Problem::not_found(detail));
     };
@@ -108,6 +108,9 @@ pub(crate) async fn set_limit(
         })
     };
     let standing = app.with_journal(change).await?;
+    if show_name.is_some() {
+        cards::announce_change(app, account).await;
+    }
     // A device's offline funds are topped up only if it has been in contact with the bank. Staff
     // normally set a limit at the customer's request, so count that as contact.
     let renewal = build_renewal(app, key, standing, !keeps_wish).await?;

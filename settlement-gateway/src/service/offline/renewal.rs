@@ -3,6 +3,7 @@
 
 use super::integrity;
 use crate::bank::handle::AskBankError;
+use crate::base::display_name::truncate_name;
 use crate::dto::guardians::Allowance;
 use crate::dto::villages::Village;
 use crate::service::Service;
@@ -10,16 +11,14 @@ use crate::storage::db::{guardians, if_migrated, kill_switches, villages};
 use hundi_journal::bank::Bank;
 use hundi_journal::input::Input;
 use hundi_journal::renewal::{OfflineAllowance, RenewalSettings};
-use hundi_ledger::codec::Text;
 use hundi_ledger::id::PublicKey;
-use hundi_ledger::limits::NAME_BYTES_MAX;
 use hundi_ledger::money::{Amount, Currency};
 use hundi_node::money::decimals;
 use std::sync::Arc;
-use unicode_segmentation::UnicodeSegmentation;
 
 /// Builds the command that tops up a device's offline spending limit. It includes the account
-/// holder's name if the settings say to show it to payees.
+/// holder's name if the settings say to show it to payees, which the journal ignores once names
+/// travel in cards.
 ///
 /// If the customer has a guardian, the guardian's spending limits cap the amount. An account pause,
 /// a kill switch or an integrity restriction reduces it to zero.
@@ -78,21 +77,4 @@ pub(crate) fn guardian_cap(allowance: &Allowance, currency: Currency) -> Option<
         payment_max.map(|once| 2 * u64::from(once)).into_iter().chain(day_max.map(u64::from));
     let minor = most.min().map(|major| major * 10_u64.pow(decimals(currency)));
     minor.map(|minor| Amount::new(minor).unwrap_or(Amount::MAX))
-}
-
-/// Fits a customer's name into a signed offline spending allowance (grant). A longer name is cut
-/// between graphemes and ends in an ellipsis, so that payers do not take it for the whole name.
-pub(crate) fn truncate_name(name: &str) -> Text<NAME_BYTES_MAX> {
-    Text::new(truncate(name, NAME_BYTES_MAX).as_str()).unwrap_or_default()
-}
-
-pub(super) fn truncate(name: &str, bytes_max: usize) -> String {
-    const MARK: &str = "…";
-    let name = name.trim();
-    if name.len() <= bytes_max {
-        return name.to_owned();
-    }
-    let boundaries = name.grapheme_indices(true).map(|(at, _)| at);
-    let end = boundaries.take_while(|at| at + MARK.len() <= bytes_max).last().unwrap_or(0);
-    [name[..end].trim_end(), MARK].concat()
 }

@@ -1,9 +1,10 @@
 //! Offline limits under a mandate, for delegate keys and minors' phones. A grant cannot be taken
 //! back, so each is sized to keep within the caps however it is spent.
 
-use super::integrity;
-use super::renewal::{build_renewal, truncate, truncate_name};
+use super::renewal::build_renewal;
+use super::{cards, integrity};
 use crate::base::delegate_mark;
+use crate::base::display_name::via_name;
 use crate::service::auth::customer_login::load_customer;
 use crate::service::error::Problem;
 use crate::service::policy::enforce;
@@ -18,12 +19,11 @@ use crate::storage::db::{Database, holders};
 use crate::storage::journal::StoreError;
 use hundi_journal::account::CustomerId;
 use hundi_journal::input::Input;
-use hundi_ledger::codec::Text;
 use hundi_ledger::id::PublicKey;
-use hundi_ledger::limits::NAME_BYTES_MAX;
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::freeze::FreezeReason;
 use hundi_node::money::{decimals, parse_currency};
+use std::cell::Cell;
 
 /// A grant this close to expiry may have expired by the time a renewal is applied.
 const EXPIRY_MARGIN_SECONDS: u64 = 60;
@@ -168,14 +168,6 @@ async fn renew(
     Ok(issued.map(drop)?)
 }
 
-/// Builds "Asha via Ravi". Long names are shortened, so that both always appear.
-fn via_name(owner: &str, delegate: &str) -> Text<NAME_BYTES_MAX> {
-    const VIA: &str = " via ";
-    let room = NAME_BYTES_MAX - VIA.len();
-    let owner = truncate(owner, room - delegate.len().min(room / 2));
-    truncate_name(&format!("{owner}{VIA}{}", truncate(delegate, room - owner.len())))
-}
-
 /// Brings a mandate's devices in line with it: freezes delegate keys that may no longer pay,
 /// reviews new payments, and renews limits. `is_requested` renews even for an absent device.
 pub(crate) async fn reconcile(app: &Service, id: Id, is_requested: bool) -> Result<(), Problem> {
@@ -198,12 +190,17 @@ pub(crate) async fn reconcile(app: &Service, id: Id, is_requested: bool) -> Resu
         if let Some(key) = newest {
             // Declining the smallest amount declines every request for another limit.
             let refused = amount(1)?;
-            app.with_journal(move |journal| {
+            let was_named = app.with_journal(move |journal| {
+                let was_named = Cell::new(false);
                 journal.change_standing(&key, |it| {
+                    was_named.set(it.is_named);
                     (it.limit, it.refused, it.asks, it.is_named) = (bound, refused, true, true)
-                })
-            })
-            .await?;
+                })?;
+                Ok(was_named.get())
+            });
+            if !was_named.await? {
+                cards::announce_change(app, CustomerId(mandate.supervisor)).await;
+            }
         }
     }
     if active.is_empty() {

@@ -13,7 +13,7 @@ use serde_json::Value;
 use std::cmp::Reverse;
 
 /// The name that replaces an erased customer's.
-const ERASED: &str = "Erased customer";
+pub(super) const ERASED: &str = "Erased customer";
 
 /// JSON fields that hold personal data in the audit log's API requests and responses. The values of
 /// `name` to `main_number`, which identify a person, are also redacted from the reasons that staff

@@ -1,0 +1,163 @@
+//! Name cards: grants that carry only a device's verified name ([`Grant::is_card`]).
+//!
+//! A card is signed when it is first needed, and again only if its name or the issuing key changes.
+//! It is stored in the customer database alone, and is never journalled or published.
+
+use super::handle::{AskBankError, BankHandle};
+use crate::base::{delegate_mark, terminal_key};
+use crate::storage::db::{Database, cards};
+use crate::storage::journal::{JournalStore, StoreError};
+use hundi_journal::account::CustomerId;
+use hundi_journal::bank::Bank;
+use hundi_journal::event::CARDS_FORMAT;
+use hundi_journal::input::Keys;
+use hundi_ledger::id::{NetworkId, PublicKey};
+use hundi_ledger::record::grant::Grant;
+use hundi_ledger::record::{Signed, sign};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use thiserror::Error;
+
+/// Cards by device.
+pub(crate) type Cards = BTreeMap<PublicKey, Signed<Grant>>;
+
+/// Reason that cards are unavailable. The caller may retry.
+#[derive(Debug, Error)]
+pub(crate) enum CardError {
+    #[error(transparent)]
+    Bank(#[from] AskBankError),
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error("the bank's keys are unavailable: try again")]
+    Keys,
+}
+
+/// Finds devices' cards, and signs those that are missing or outdated.
+#[derive(Clone, Debug)]
+pub(crate) struct CardIssuer {
+    bank: BankHandle,
+    journal: Arc<dyn JournalStore>,
+    db: Arc<dyn Database>,
+    keys: Arc<Keys>,
+}
+
+/// What the books know about a device that may have a card.
+struct Device {
+    account: CustomerId,
+    /// One of its grants, which supplies its keys and currency.
+    grant: Grant,
+    is_terminal: bool,
+    is_delegate: bool,
+}
+
+impl Device {
+    fn find(bank: &Bank, key: &PublicKey) -> Option<Self> {
+        let author = bank.authors().get(key)?;
+        Some(Self {
+            account: author.customer,
+            grant: author.grants.values().next()?.grant.clone(),
+            is_terminal: terminal_key::is_terminal(bank, key),
+            is_delegate: delegate_mark::is_marked(bank, key),
+        })
+    }
+}
+
+/// Returns the epoch to sign cards in, or `None` while the bank may sign none.
+fn signing_epoch(bank: &Bank) -> Option<u32> {
+    (bank.format() >= CARDS_FORMAT && bank.fault().is_none()).then(|| bank.epoch())
+}
+
+impl CardIssuer {
+    pub(crate) fn new(
+        bank: &BankHandle,
+        journal: &Arc<dyn JournalStore>,
+        db: &Arc<dyn Database>,
+        keys: &Arc<Keys>,
+    ) -> Self {
+        let (journal, db, keys) = (Arc::clone(journal), Arc::clone(db), Arc::clone(keys));
+        Self { bank: bank.clone(), journal, db, keys }
+    }
+
+    /// Whether the journal's format allows cards, and the bank is not halted.
+    pub(super) async fn can_sign(&self) -> Result<bool, CardError> {
+        Ok(self.bank.ask(signing_epoch).await?.is_some())
+    }
+
+    /// Returns the cards of those devices that have one. A device that has stopped showing its name
+    /// has a nameless card. While the bank is halted, outdated cards are omitted.
+    pub(crate) async fn current(&self, keys: Vec<PublicKey>) -> Result<Cards, CardError> {
+        let query = self.bank.ask(move |bank| {
+            let keys = keys.iter().filter(|_| bank.format() >= CARDS_FORMAT);
+            let devices: Vec<Device> = keys.filter_map(|key| Device::find(bank, key)).collect();
+            (devices, bank.network().id(), signing_epoch(bank))
+        });
+        let (devices, network, epoch) = query.await?;
+        if devices.is_empty() {
+            return Ok(Cards::new());
+        }
+        self.blocking(move |issuer| {
+            let keys: Vec<PublicKey> = devices.iter().map(|it| it.grant.author.key).collect();
+            let standings = issuer.journal.standings(Some(&keys))?.into_iter();
+            let named: BTreeSet<_> = standings.filter(|it| it.1.is_named).map(|it| it.0).collect();
+            let mut cards = Cards::new();
+            for (key, device) in keys.into_iter().zip(&devices) {
+                let shows_name = device.is_terminal || named.contains(&key);
+                let card = issuer.refresh(&network, epoch, device, shows_name)?;
+                cards.extend(card.map(|card| (key, card)));
+            }
+            Ok(cards)
+        })
+        .await
+    }
+
+    /// Lists the accounts whose cards may have changed since a time, each with the change's id.
+    pub(super) async fn changes_since(
+        &self,
+        since: u64,
+    ) -> Result<Vec<(Vec<u8>, [u8; 16])>, CardError> {
+        self.blocking(move |issuer| Ok(cards::changes_since(&*issuer.db, since)?)).await
+    }
+
+    /// Returns a device's stored card if it is up to date, and otherwise signs its successor.
+    fn refresh(
+        &self,
+        network: &NetworkId,
+        epoch: Option<u32>,
+        device: &Device,
+        shows_name: bool,
+    ) -> Result<Option<Signed<Grant>>, CardError> {
+        let (db, key) = (&*self.db, device.grant.author.key);
+        let read_name = || cards::name(db, device.account, &key, device.is_delegate);
+        let stored = cards::find(db, network, &key)?;
+        let name = if shows_name { read_name()? } else { None };
+        if name.is_none() && (shows_name || stored.is_none()) {
+            // The name is erased or lost, or there is no card to withdraw.
+            return Ok(None);
+        }
+        let stored = stored.filter(|card| card.display_name == name);
+        let certificate = self.keys.issue_certificate;
+        // During a key rotation, another gateway may already sign under a later certificate.
+        let is_current = stored.as_ref().is_some_and(|card| card.certificate >= certificate);
+        let Some(epoch) = epoch.filter(|_| !is_current) else { return Ok(stored) };
+        let signed = sign(network, device.grant.card(certificate, epoch, name), &*self.keys.issue);
+        let card = signed.ok().filter(|_| self.keys.failure().is_none());
+        let card = card.ok_or(CardError::Keys)?.into_inner();
+        cards::save(db, device.account, &card)?;
+        // An erasure that ran meanwhile has missed this card.
+        if shows_name && read_name()?.is_none() {
+            cards::delete(db, &key)?;
+            return Ok(None);
+        }
+        Ok(Some(card))
+    }
+
+    /// Runs `work` on the blocking thread pool, because it waits for storage or an HSM.
+    async fn blocking<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&Self) -> Result<T, CardError> + Send + 'static,
+    ) -> Result<T, CardError> {
+        let issuer = self.clone();
+        let done = tokio::task::spawn_blocking(move || work(&issuer)).await;
+        done.map_err(|_| AskBankError::Stopping)?
+    }
+}

@@ -1,0 +1,29 @@
+//! Name cards for commands. [`crate::bank::cards`] signs them.
+
+use crate::bank::cards::{CardError, CardIssuer};
+use crate::service::Service;
+use crate::service::error::Problem;
+use crate::storage::db::cards;
+use hundi_journal::account::CustomerId;
+use hundi_ledger::id::PublicKey;
+use hundi_ledger::record::Signed;
+use hundi_ledger::record::grant::Grant;
+
+/// Returns a device's current card, if it has one.
+pub(crate) async fn find(app: &Service, key: PublicKey) -> Result<Option<Signed<Grant>>, Problem> {
+    let issuer = CardIssuer::new(&app.bank, &app.journal, &app.db, &app.keys);
+    match issuer.current(vec![key]).await {
+        Ok(mut cards) => Ok(cards.remove(&key)),
+        Err(CardError::Bank(error)) => Err(error.into()),
+        Err(CardError::Store(error)) => Err(error.into()),
+        Err(error @ CardError::Keys) => Err(Problem::unavailable(error.to_string())),
+    }
+}
+
+/// Has all gateways send new cards to the connected devices that show an account's name. Call it
+/// after changing the name, or whether a device shows it.
+pub(crate) async fn announce_change(app: &Service, account: CustomerId) {
+    if let Err(problem) = app.with_db_at(move |db, now| cards::log_change(db, account, now)).await {
+        tracing::warn!(?problem, "devices get their new name card only when they reconnect");
+    }
+}
