@@ -13,7 +13,8 @@ use crate::storage::journal::JournalStore;
 use crate::telemetry::health::Monitor;
 use hundi_journal::output::{RetryReason, Verdict};
 use hundi_journal::prepare::Submission;
-use hundi_ledger::id::{BankNumber, NetworkId};
+use hundi_ledger::id::{BankNumber, NetworkId, Serial};
+use hundi_ledger::record::grant::Grant;
 use hundi_ledger::record::item::{Item, Subject};
 use hundi_ledger::replica::Key;
 use hundi_node::daemon::{Daemon, DaemonEvent, Listener};
@@ -36,8 +37,10 @@ pub(crate) async fn publish(
     mut inbox: mpsc::Receiver<Vec<Vec<u8>>>,
     published: Arc<Notify>,
 ) {
+    let Ok(network) = daemon.ask(|engine, _| engine.replica().network()).await else { return };
     let mut next = Some(first);
-    while let Some(records) = next {
+    while let Some(mut records) = next {
+        records.retain(|record| !is_named_enrolment(&network, record));
         for items in records.chunks(PUBLISH_ITEMS_MAX) {
             match daemon.command(ask::Publish { items: items.to_vec() }).await {
                 Ok(outcomes) => log_rejected(&outcomes),
@@ -50,6 +53,13 @@ pub(crate) async fn publish(
         published.notify_one();
         next = inbox.recv().await;
     }
+}
+
+/// Whether a record is the enrolment grant of a terminal from before journal format 6. It names the
+/// merchant and never lapses, so nodes refuse it.
+fn is_named_enrolment(network: &NetworkId, record: &[u8]) -> bool {
+    let is_it = |grant: &Grant| grant.serial == Serial::ENROLMENT && grant.is_named();
+    matches!(Item::decode(network, record), Ok(Item::Grant(grant)) if is_it(&grant))
 }
 
 fn log_rejected(outcomes: &[Published]) {

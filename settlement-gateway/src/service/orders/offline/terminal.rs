@@ -1,8 +1,11 @@
 //! The link that wallets scan, and the terminal that its offline code pays.
 //!
 //! A merchant's own phone cannot be the payee: there may be none, and it would refuse a request
-//! that it did not make. The terminal's enrolment grant carries the merchant's name, which payers
-//! verify offline. A grant never changes, so a new name or bank key needs a new terminal.
+//! that it did not make. The code carries the terminal's card, so that payers can verify the
+//! merchant's name offline. A new bank key needs a new terminal.
+//!
+//! Before journal format 6, the name is in the terminal's enrolment grant instead. A grant never
+//! changes, so there a new name needs a new terminal too. Such terminals can still be paid.
 
 use crate::bank::handle::AskBankError;
 use crate::base::payment_id::PaymentId;
@@ -10,12 +13,14 @@ use crate::base::terminal_key;
 use crate::dto::orders::OrderStatus;
 use crate::service::current_customer::find_open_account;
 use crate::service::error::Problem;
+use crate::service::offline::cards;
 use crate::service::safety::durability;
 use crate::service::safety::recovery_records::{self, Fact};
 use crate::service::{Service, signing};
 use crate::storage::db::orders::Order;
 use crate::storage::db::orders::offline::Terminal;
 use hundi_journal::account::{Account, CustomerId};
+use hundi_journal::event::CARDS_FORMAT;
 use hundi_journal::input::Input;
 use hundi_ledger::codec::{self, List, Text};
 use hundi_ledger::id::{AuthorId, SealingKey, Serial};
@@ -51,12 +56,18 @@ async fn payment_code(app: &Service, order: &Order) -> Result<Option<String>, Pr
         return Ok(None);
     }
     let Some(row) = find_open_account(app, account).await? else { return Ok(None) };
-    let name = shorten(row.name, NAME_BYTES_MAX);
-    let grant = match find(app, account, &name).await? {
-        None => enrol(app, (account, row.currency), &name).await?,
+    let has_cards = app.bank.ask(|bank| bank.format() >= CARDS_FORMAT).await?;
+    let name = (!has_cards).then(|| shorten(row.name, NAME_BYTES_MAX));
+    let enrolment = match find(app, account, name.as_deref()).await? {
+        None => enrol(app, (account, row.currency), name.as_deref()).await?,
         found => found,
     };
-    let Some(grant) = grant else { return Ok(None) };
+    let Some(enrolment) = enrolment else { return Ok(None) };
+    // Without a card, as when the name is lost, the code can still be paid.
+    let card = cards::find(app, enrolment.author.key)
+        .await
+        .inspect_err(|problem| tracing::warn!(?problem, "an order's offline code has no name"));
+    let grant = card.ok().flatten().unwrap_or(enrolment);
     // Whole hours, so that the code does not change while it is being scanned.
     let expires = state.expires_at.min((app.clock.now() / HOUR + CODE_HOURS_MAX) * HOUR);
     let request = PaymentRequest {
@@ -84,11 +95,12 @@ fn shorten(mut text: String, bytes_max: usize) -> String {
     text
 }
 
-/// Finds the enrolment grant of the account's terminal for this name and the current bank key.
+/// Finds the enrolment grant of the account's terminal that has the current bank key, and this name
+/// or none.
 async fn find(
     app: &Service,
     account: CustomerId,
-    name: &str,
+    name: Option<&str>,
 ) -> Result<Option<Signed<Grant>>, Problem> {
     let (keys, bank) =
         (app.bank.ask(move |bank| terminal_key::of_account(bank, &account)).await?, app.number);
@@ -99,7 +111,7 @@ async fn find(
     Ok(records.await?.into_iter().flatten().find_map(|bytes| {
         let Ok(Item::Grant(grant)) = Item::decode(&app.network, &bytes) else { return None };
         let is_current = grant.certificate == app.keys.issue_certificate
-            && grant.display_name.as_deref() == Some(name);
+            && grant.display_name.as_deref() == name;
         is_current.then_some(grant)
     }))
 }
@@ -107,14 +119,14 @@ async fn find(
 async fn enrol(
     app: &Service,
     (customer, currency): (CustomerId, Currency),
-    name: &str,
+    name: Option<&str>,
 ) -> Result<Option<Signed<Grant>>, Problem> {
     // Concurrent requests derive the same key. A restore raises the epoch, so the bank never signs
     // a second grant for a key whose enrolment it has lost.
     let seed = codec::encode(&(
         app.network,
         customer,
-        name,
+        name.unwrap_or_default(),
         app.keys.issue_certificate,
         signing::epoch(app).await?,
     ));
@@ -127,7 +139,7 @@ async fn enrol(
         )
         .await?;
     }
-    let display_name = Text::new(name).ok();
+    let display_name = name.and_then(|name| Text::new(name).ok());
     ensure_enrolled(app, Input::Enrol { customer, key, sealing, currency, display_name }).await?;
     durability::flush(app, app.bank.ask(|bank| bank.events()).await?).await?;
     find(app, customer, name).await
