@@ -24,7 +24,7 @@ use crate::limits::ITEMS_PER_SUBMISSION_MAX;
 use crate::output::Outputs;
 use crate::past::Topic;
 use crate::record::Record;
-use crate::state::event::Change;
+use crate::state::event::{Change, Event};
 use crate::work::Work;
 use accounts::Accounts;
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -35,7 +35,7 @@ use alloc::vec::Vec;
 use core::cmp::Reverse;
 use core::mem;
 use found::{Log, RecoveredEntry, RecoveredRecords};
-use hundi_ledger::id::{AuthorId, Hash, PublicKey, Serial};
+use hundi_ledger::id::{AuthorId, Hash, PublicKey, SealingKey, Serial};
 use hundi_ledger::money::{Amount, Currency};
 use hundi_ledger::record::Signed;
 use hundi_ledger::record::item::{Item, Subject};
@@ -135,6 +135,25 @@ impl Bank {
         let outputs = work.finish();
         self.date_by(None);
         Rebuilt { outputs, missing }
+    }
+
+    /// Registers a key that only receives, ahead of a rebuild that may not find its grant. Payments
+    /// to it would otherwise end in suspense. Signs no grant, and does nothing for a known key.
+    pub fn admit_payee(
+        &mut self,
+        now: u64,
+        (customer, currency): (CustomerId, Currency),
+        (key, sealing): (PublicKey, SealingKey),
+        keys: &Keys,
+    ) -> Vec<Event> {
+        if self.authors().contains_key(&key) {
+            return Vec::new();
+        }
+        // Neither step draws random bytes.
+        let mut work = Work::new(self, now, [0; 32], keys);
+        work.open_customer(customer);
+        work.admit(customer, key, sealing, currency);
+        work.out.events
     }
 }
 

@@ -3,6 +3,7 @@
 
 use crate::books::account::{Account, CustomerId};
 use crate::books::transaction::{Key, Transaction};
+use crate::fact::Fact;
 use crate::hold::EscrowId;
 use crate::limits::{EVENT_BYTES_MAX, TRANSACTIONS_PER_EVENT_MAX};
 use crate::past::{EventHistory, Topic};
@@ -37,6 +38,11 @@ impl Record {
     /// The postings.
     pub fn transactions(&self) -> &[Transaction] {
         &self.transactions
+    }
+
+    /// The fact, if the record holds one.
+    pub fn fact(&self) -> Option<&Fact> {
+        if let Change::Noted { fact } = &self.change { Some(fact) } else { None }
     }
 
     /// The customers' accounts that must exist for it.

@@ -5,6 +5,7 @@
 
 pub mod accounts;
 pub mod gaps;
+mod terminals;
 
 use super::backup::{self, Backup, BackupError};
 use super::operations_file::records;
@@ -286,6 +287,10 @@ pub fn from_records(
     }
     if is_copy {
         unit.events.push(bank.stop_as_restored(Clock::system().now(), since));
+    }
+    let lost = terminals::without_grant(&target, &items, &replayed, &rows)?;
+    for (owner, terminal) in lost {
+        unit.events.extend(bank.admit_payee(Clock::system().now(), owner, terminal, &loaded.keys));
     }
     let rebuilt = bank.rebuild_with(
         Clock::system().now(),

@@ -415,6 +415,9 @@ mod tests {
         let stored = fact.encode([1; 16], 2);
         assert_eq!((stored.kind, &stored.data[..]), (15, &[7; 32][..]));
         assert_eq!(Fact::decode(&stored), Some(fact));
+        let terminal = Terminal { account: [1; 16], sealing: [2; 32] };
+        let noted = Fact::Terminal(terminal).encode([1; 16], 2);
+        assert_eq!([&noted, &stored].map(Terminal::from_fact), [Some(terminal), None]);
         for kind in [255, 256 + 15] {
             assert_eq!(Fact::decode(&StoredFact { kind, ..stored.clone() }), None);
         }

@@ -9,6 +9,7 @@ use crate::storage::db::collections::Collection;
 use crate::storage::db::rows::SqlStatement;
 use crate::storage::journal::StoreError;
 use borsh::{BorshDeserialize, BorshSerialize};
+use hundi_journal::fact::Fact;
 use hundi_journal::input::part_of;
 use hundi_ledger::id::RequestId;
 use serde::{Deserialize, Serialize};
@@ -76,6 +77,16 @@ pub(crate) enum RefundKind {
 pub(crate) struct Terminal {
     pub(crate) account: Id,
     pub(crate) sealing: [u8; 32],
+}
+
+impl Terminal {
+    /// The kind of its recovery record.
+    const FACT_KIND: u16 = 30;
+
+    /// Reads the terminal from a recovery record, if that is about one.
+    pub(crate) fn from_fact(fact: &Fact) -> Option<Self> {
+        Self::try_from_slice(&fact.data).ok().filter(|_| fact.kind == Self::FACT_KIND)
+    }
 }
 
 /// Both lists are oldest first.
