@@ -362,6 +362,7 @@ async fn open_journal(
         // The customer database may lack accounts that the journal has, if only the journal was
         // restored from backup. Give those accounts placeholder names.
         register.name(&placeholder_rows(bank, &*register, &[])?)?;
+        let records = crate::recovery::named_grants::purge(&*journal, &*register, bank, records)?;
         if_migrated(recoveries::delete_unwritten(&*register, bank.events()))?;
         let dir = Some(dir).filter(|_| place == JournalLocation::Directory);
         let is_copy = match &dir {

@@ -16,7 +16,7 @@ use hundi_journal::input::Input;
 use hundi_journal::news::Cursor;
 use hundi_journal::past::Topic;
 use hundi_journal::renewal::RenewalSettings;
-use hundi_ledger::id::Hash;
+use hundi_ledger::id::{Hash, Serial};
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::freeze::FreezeReason;
 use hundi_ledger::record::item::Item;
@@ -106,6 +106,7 @@ pub fn keeps_what_it_acknowledged(seed: u64, steps: usize, open: Open<'_>) {
     }
     check_payee_cursors(&*gateway.journal);
     check_standing_limits(&*gateway.journal);
+    check_record_deletion(&*gateway.journal, &mut model);
     saves_large_snapshots(&mut gateway, &mut model, &mut rng);
     append_large_unit(&mut gateway, &mut model);
     drop(gateway);
@@ -205,6 +206,20 @@ fn check_payee_cursors(journal: &dyn JournalStore) {
     let last = journal.events().unwrap().pop().unwrap();
     assert_eq!(journal.decided_at(last.number).unwrap(), Some(last.at));
     assert_eq!(journal.decided_at(last.number + 1).unwrap(), None);
+}
+
+/// Checks that deleting records removes exactly those, even if some do not exist. An engine that
+/// cannot delete must keep them all.
+fn check_record_deletion(journal: &dyn JournalStore, model: &mut Model) {
+    let grant = |number| Key::Grant(Person::new(number).author, Serial(1));
+    let keys = [grant(0), grant(1), grant(CUSTOMERS)];
+    for _repeat in 0..2 {
+        if journal.delete_records(&keys).unwrap() {
+            model.records.retain(|key, _| !keys.contains(key));
+            assert_eq!(journal.record(&keys[0]).unwrap(), None);
+        }
+        model.check_records(journal);
+    }
 }
 
 /// Checks compare-and-swap updates of devices' offline spending limits.

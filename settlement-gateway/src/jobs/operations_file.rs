@@ -61,6 +61,7 @@ pub(crate) async fn tail_journal(
         }
         let (place, number, written) = (path.clone(), app.number, open_writer.take());
         let (snapshot, journal) = (app.monitor.snapshot(), Arc::clone(&app.journal));
+        let version = (snapshot.events, app.flush.record_deletions.load(Ordering::SeqCst));
         let mut sidecar = std::mem::take(&mut records);
         let work = move || {
             // If the file was removed or its disk replaced, recreate it with the full history.
@@ -74,7 +75,7 @@ pub(crate) async fn tail_journal(
             // processing is halted: a stale journal would overwrite newer copies that recovery
             // needs.
             if !snapshot.stopped && !is_more {
-                sidecar.write_if_due(&place, &*journal, (snapshot.events, is_last))?;
+                sidecar.write_if_due(&place, &*journal, version, is_last)?;
             }
             Ok((written, sidecar, is_more))
         };

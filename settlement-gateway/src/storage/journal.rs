@@ -393,6 +393,16 @@ pub trait JournalStore: Archive + Debug + Send + Sync {
     /// See [`StoreError`].
     fn record(&self, key: &Key) -> Result<Option<Vec<u8>>, StoreError>;
 
+    /// Deletes the bank-signed records under these keys, to erase the names in them. The events are
+    /// unaffected. Idempotent. Returns false if the engine cannot delete records.
+    ///
+    /// # Errors
+    /// See [`StoreError`].
+    fn delete_records(&self, keys: &[Key]) -> Result<bool, StoreError> {
+        let _ = keys;
+        Ok(false)
+    }
+
     /// Whether `item` is known to equal the latest bank-signed record stored under `key`. This runs
     /// for every record that the gateway receives, so a remote engine returns false to avoid a
     /// round trip each time.

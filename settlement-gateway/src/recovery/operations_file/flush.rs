@@ -2,6 +2,7 @@
 //! (operations file). This way a client receives a voucher or token only once its issue would
 //! survive a restore from backup.
 
+use std::sync::atomic::AtomicU64;
 use tokio::sync::{Notify, watch};
 
 /// Lets requests wake the task that writes the recovery log (operations file) and watch its
@@ -11,6 +12,8 @@ pub(crate) struct Flush {
     pub(crate) requested: Notify,
     /// Number of the last journal event copied to the recovery log; `None` if no log is configured.
     pub(crate) written: watch::Sender<Option<u64>>,
+    /// Counts deletions of signed records. They add no event, but outdate the records file.
+    pub(crate) record_deletions: AtomicU64,
 }
 
 impl Flush {

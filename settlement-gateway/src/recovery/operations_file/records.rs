@@ -34,8 +34,8 @@ pub(crate) fn read(file: &Path) -> io::Result<Vec<Vec<u8>>> {
 /// Rate-limited writer of the file that backs up the bank's signed records.
 #[derive(Debug, Default)]
 pub(crate) struct SidecarWriter {
-    /// The journal's event count at the last write.
-    events: u64,
+    /// The journal's counts of events and of record deletions at the last write.
+    version: (u64, u64),
     next: Option<Instant>,
 }
 
@@ -46,10 +46,11 @@ impl SidecarWriter {
         &mut self,
         file: &Path,
         journal: &dyn JournalStore,
-        (events, is_last): (u64, bool),
+        version: (u64, u64),
+        is_last: bool,
     ) -> Result<(), WriteError> {
         let began = Instant::now();
-        if events == self.events || !is_last && self.next.is_some_and(|next| began < next) {
+        if version == self.version || !is_last && self.next.is_some_and(|next| began < next) {
             return Ok(());
         }
         let records = journal.records()?;
@@ -61,7 +62,7 @@ impl SidecarWriter {
         written.sync_all()?;
         fs::rename(part, to)?;
         *self = Self {
-            events,
+            version,
             next: Some(began + MIN_INTERVAL.max(began.elapsed() * INTERVAL_FACTOR)),
         };
         Ok(())

@@ -1,10 +1,14 @@
-//! Erasure of customers' personal data from the database.
+//! Erasure of customers' personal data from the database, and of their names from the journal's
+//! records.
 
+use crate::recovery::named_grants;
 use crate::service::Service;
 use crate::service::error::Problem;
 use crate::storage::db::erase::{self, ErasureTarget};
 use hundi_journal::account::CustomerId;
 use hundi_journal::transaction::Key;
+use hundi_ledger::id::PublicKey;
+use std::sync::atomic::Ordering;
 
 /// Completes erasures that are in the journal but not yet applied to the database, as after a crash
 /// or restore.
@@ -30,16 +34,30 @@ pub(crate) async fn erase_accounts(
                 .flat_map(|it| it.authors.iter().copied());
             (devices.collect(), bank.statement(account))
         });
-        let (devices, statement) = snapshot.await?;
+        let (devices, statement): (Vec<PublicKey>, _) = snapshot.await?;
         let references = app.with_journal(move |journal| {
             let operation =
                 |key| if let Key::Operation(reference) = key { Some(reference) } else { None };
             let references = statement.filter_map(|line| operation(line.key)).collect();
             journal.sound().map(|()| references)
         });
-        all.push(ErasureTarget { account, devices, references: references.await? });
+        let references = references.await?;
+        let delegate_keys =
+            app.with_db(move |db| erase::delegate_keys(db, &[account].into())).await?;
+        erase_named_grants(app, [&devices[..], &delegate_keys].concat()).await?;
+        all.push(ErasureTarget { account, devices, delegate_keys, references });
     }
     app.with_db_at(move |db, now| erase::erase(db, &all, now)).await?;
     app.state.invalidate_caches();
+    Ok(())
+}
+
+/// Deletes the named grants that earlier releases signed for these devices.
+async fn erase_named_grants(app: &Service, devices: Vec<PublicKey>) -> Result<(), Problem> {
+    let network = app.network;
+    let grants = app.bank.ask(move |bank| named_grants::grant_keys(bank, &devices)).await?;
+    if app.with_journal(move |journal| named_grants::delete(journal, &network, &grants)).await? {
+        app.flush.record_deletions.fetch_add(1, Ordering::SeqCst);
+    }
     Ok(())
 }

@@ -3,14 +3,18 @@
 
 use super::change_requests::{self, ChangeRequest, ChangeRequestFilter};
 use super::collections::{self, Collection};
+use super::delegate_keys::KEYS;
 use super::rows::SqlStatement;
-use super::{Database, customer_details, devices, holders, logins, notes, payments};
+use super::{
+    Database, cards, customer_details, devices, holders, logins, mandates, notes, payments,
+};
 use crate::storage::journal::{AccountRow, StoreError};
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::EscrowId;
 use hundi_ledger::id::PublicKey;
 use serde_json::Value;
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 /// The name that replaces an erased customer's.
 pub(super) const ERASED: &str = "Erased customer";
@@ -49,6 +53,8 @@ const INVITATION: &str = "UPDATE invitation SET name = $1 WHERE id = $2";
 pub(crate) struct ErasureTarget {
     pub(crate) account: CustomerId,
     pub(crate) devices: Vec<PublicKey>,
+    /// See [`delegate_keys`].
+    pub(crate) delegate_keys: Vec<PublicKey>,
     /// References of the account's operations, which may have memos.
     pub(crate) references: Vec<[u8; 16]>,
 }
@@ -58,6 +64,21 @@ pub(crate) const DUE: Collection<[u8; 16]> = Collection::of("erasure due");
 
 pub(crate) fn is_erased(db: &dyn Database, account: &CustomerId) -> Result<bool, StoreError> {
     Ok(db.account(account)?.is_some_and(|row| row.name == ERASED))
+}
+
+/// Lists the erased accounts. Reads all accounts.
+pub(crate) fn all_erased(db: &dyn Database) -> Result<BTreeSet<CustomerId>, StoreError> {
+    Ok(db.accounts()?.into_iter().filter(|(_, row)| row.name == ERASED).map(|it| it.0).collect())
+}
+
+/// Lists the keys with which these accounts pay as delegates. Such a key belongs to another
+/// account, but shows both names.
+pub(crate) fn delegate_keys(
+    db: &dyn Database,
+    accounts: &BTreeSet<CustomerId>,
+) -> Result<Vec<PublicKey>, StoreError> {
+    let keys = KEYS.about_any(db, &mandates::of_spenders(db, accounts)?)?;
+    Ok(keys.into_iter().map(|it| PublicKey(it.key)).collect())
 }
 
 /// Builds the statement that queues an account for erasure, unless it is already erased.
@@ -100,7 +121,7 @@ pub(crate) fn erase(db: &dyn Database, all: &[ErasureTarget], now: u64) -> Resul
         super::consents::erase(db, target.account)?;
     }
     persons.iter().try_for_each(|person| collections::erase(db, person))?;
-    for ErasureTarget { account, .. } in all {
+    for ErasureTarget { account, devices, delegate_keys, .. } in all {
         if let Some(holder) = holders::holder_of(db, account)? {
             logins::revoke_all(db, &holder.key(), now)?;
             holders::revoke_login(db, &holder.id)?;
@@ -108,6 +129,8 @@ pub(crate) fn erase(db: &dyn Database, all: &[ErasureTarget], now: u64) -> Resul
         collections::erase(db, &account.0)?;
         let row = db.account(account)?.map(|row| AccountRow { name: ERASED.to_owned(), ..row });
         db.name(&Vec::from_iter(row.map(|row| (*account, row))))?;
+        // Only now can no gateway sign another card with the name.
+        devices.iter().chain(delegate_keys).try_for_each(|key| cards::delete(db, key))?;
         DUE.forget(db, &account.0)?;
     }
     Ok(())
@@ -115,7 +138,7 @@ pub(crate) fn erase(db: &dyn Database, all: &[ErasureTarget], now: u64) -> Resul
 
 /// Erases an account's invitation names, device labels, memos, contacts and shop verification.
 fn erase_metadata(db: &dyn Database, target: &ErasureTarget) -> Result<(), StoreError> {
-    let ErasureTarget { account, devices, references } = target;
+    let ErasureTarget { account, devices, references, .. } = target;
     for invitation in db.invitations()?.iter().filter(|it| it.customer() == *account) {
         db.change(&[(INVITATION, vec![ERASED.into(), invitation.id.0.into()])])?;
     }

@@ -91,6 +91,16 @@ pub(crate) fn find(db: &dyn Database, id: &Id) -> Result<Option<Mandate>, StoreE
     MANDATES.get(db, id)
 }
 
+/// Lists the mandates under which these accounts spend, even after their erasure. Reads all
+/// mandates.
+pub(crate) fn of_spenders(
+    db: &dyn Database,
+    accounts: &BTreeSet<CustomerId>,
+) -> Result<Vec<Id>, StoreError> {
+    let all = MANDATES.all(db)?.into_iter();
+    Ok(all.filter(|it| accounts.contains(&CustomerId(it.spender))).map(|it| it.id).collect())
+}
+
 pub(crate) fn accepted_ids(db: &dyn Database) -> Result<Vec<Id>, StoreError> {
     Ok(MANDATES
         .all(db)?

@@ -462,6 +462,12 @@ impl JournalStore for Embedded {
         Ok(self.store.get(&subject, &key)?)
     }
 
+    fn delete_records(&self, keys: &[Key]) -> Result<bool, StoreError> {
+        let places = keys.iter().map(record_location);
+        let writes = places.map(|(subject, key)| Write::Delete { subject, key });
+        self.commit_in_parts(writes, BACKGROUND_BYTES_MAX).map(|()| true)
+    }
+
     fn holds(&self, key: &Key, item: &[u8]) -> bool {
         matches!(self.record(key), Ok(Some(current)) if current == item)
     }

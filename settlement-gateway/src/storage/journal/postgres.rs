@@ -70,6 +70,7 @@ const CHUNK_START: &str = "SELECT max(first) FROM journal WHERE first <= $1";
 const HEAD: &str = "SELECT number FROM head WHERE name = 'journal'";
 const RECORDS: &str = "SELECT item FROM record ORDER BY place";
 const RECORD: &str = "SELECT item FROM record WHERE place = $1";
+const DELETE_RECORDS: &str = "DELETE FROM record WHERE place = ANY($1::BYTEA[])";
 
 /// Connection options for PostgreSQL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -445,6 +446,17 @@ impl JournalStore for Postgres {
             let row = session.within(session.client.query_opt(&record, &[&place])).await?;
             Ok(row.map(|row| row.get(0)))
         })
+    }
+
+    fn delete_records(&self, keys: &[Key]) -> Result<bool, StoreError> {
+        for page in keys.chunks(PAGE_ROWS) {
+            let places: Vec<Vec<u8>> = page.iter().map(record_key).collect();
+            self.with_retry(async |session| {
+                let [delete] = session.prepare([DELETE_RECORDS]).await?;
+                session.within(session.client.execute(&delete, &[&places])).await
+            })?;
+        }
+        Ok(true)
     }
 
     fn holds(&self, _key: &Key, _item: &[u8]) -> bool {

@@ -1,0 +1,71 @@
+//! Erasure of the named grants that the bank signed before journal format 6.
+//!
+//! Only the stored records are deleted, which backups, exports and republication copy. The events
+//! keep each grant's terms and hash without the name, so the books and their audit are unaffected,
+//! and a copy that returns from a peer is still recognised.
+
+use crate::storage::db::{Database, erase};
+use crate::storage::journal::{JournalStore, StoreError};
+use hundi_journal::bank::Bank;
+use hundi_ledger::id::{AuthorId, NetworkId, PublicKey};
+use hundi_ledger::record::item::Item;
+use hundi_ledger::replica::Key;
+use std::collections::BTreeSet;
+
+/// Lists the record keys of all grants of these devices.
+pub(crate) fn grant_keys(bank: &Bank, devices: &[PublicKey]) -> Vec<Key> {
+    let of_device = |key: &PublicKey| {
+        let author = AuthorId { bank: bank.number(), key: *key };
+        let serials = bank.authors().get(key).into_iter().flat_map(|it| it.grants.keys());
+        serials.map(move |serial| Key::Grant(author, *serial))
+    };
+    devices.iter().flat_map(of_device).collect()
+}
+
+/// Deletes those of the given grants that carry a name. Returns whether there were any.
+pub(crate) fn delete(
+    journal: &dyn JournalStore,
+    network: &NetworkId,
+    grants: &[Key],
+) -> Result<bool, StoreError> {
+    let mut named = Vec::new();
+    for key in grants {
+        named.extend(journal.record(key)?.and_then(|record| key_if_named(network, &record)));
+    }
+    Ok(!named.is_empty() && journal.delete_records(&named)?)
+}
+
+/// Deletes the named grants of all erased customers, and returns the journal's other `records`.
+/// An erasure by an earlier release left them, and a rebuild can bring them back.
+pub(crate) fn purge(
+    journal: &dyn JournalStore,
+    db: &dyn Database,
+    bank: &Bank,
+    mut records: Vec<Vec<u8>>,
+) -> Result<Vec<Vec<u8>>, StoreError> {
+    let erased = erase::all_erased(db)?;
+    if erased.is_empty() {
+        return Ok(records);
+    }
+    let customers = erased.iter().filter_map(|account| bank.customers().get(account));
+    let mut devices: BTreeSet<PublicKey> = customers.flat_map(|it| &it.authors).copied().collect();
+    devices.extend(erase::delegate_keys(db, &erased)?);
+    let (network, mut named) = (bank.network().id(), Vec::new());
+    records.retain(|record| match key_if_named(&network, record) {
+        Some(key @ Key::Grant(author, _)) if devices.contains(&author.key) => {
+            named.push(key);
+            false
+        }
+        _ => true,
+    });
+    // A full disk must not prevent the start.
+    if let Err(error) = journal.delete_records(&named) {
+        tracing::warn!(%error, "erased customers' names stay in the records until the next start");
+    }
+    Ok(records)
+}
+
+fn key_if_named(network: &NetworkId, record: &[u8]) -> Option<Key> {
+    let item = Item::decode(network, record).ok()?;
+    matches!(&item, Item::Grant(grant) if grant.is_named()).then(|| Key::of(&item))
+}
