@@ -1,18 +1,16 @@
 //! Calls into Android's C libraries: the system log, and sockets on a chosen network.
 #![allow(unsafe_code)] // These functions have no safe binding.
 
+use hundi_node::bank::BankClient;
 use libc::{addrinfo, c_char, c_int, sockaddr_in, sockaddr_in6};
 use std::ffi::CString;
 use std::io::{self, Write};
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::os::fd::AsRawFd;
 use std::ptr;
 use tokio::net::{TcpSocket, TcpStream};
-use tokio::time::{Duration, timeout};
 
 const LOG_WARN: c_int = 5;
-/// Broken IPv6 must leave time for IPv4.
-const ADDRESS_TIMEOUT: Duration = Duration::from_secs(6);
 
 #[link(name = "log")]
 unsafe extern "C" {
@@ -55,20 +53,18 @@ pub(crate) fn start_logging() {
 
 /// Connects through `network`, whichever network the process is bound to.
 pub(crate) async fn connect(network: u64, host: String, port: u16) -> io::Result<TcpStream> {
-    let mut result = Err(io::ErrorKind::HostUnreachable.into());
-    for address in tokio::task::spawn_blocking(move || resolve(network, host)).await?? {
-        let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
-        // SAFETY: the descriptor is open for the duration of the call.
-        if unsafe { android_setsocknetwork(network, socket.as_raw_fd()) } != 0 {
-            return Err(io::Error::last_os_error());
-        }
-        let attempt = timeout(ADDRESS_TIMEOUT, socket.connect((address, port).into())).await;
-        result = attempt.unwrap_or_else(|elapsed| Err(elapsed.into()));
-        if result.is_ok() {
-            break;
-        }
+    let resolved = tokio::task::spawn_blocking(move || resolve(network, host)).await??;
+    let addresses = resolved.into_iter().map(|ip| SocketAddr::new(ip, port)).collect();
+    BankClient::race(addresses, move |address| connect_address(network, address)).await
+}
+
+async fn connect_address(network: u64, address: SocketAddr) -> io::Result<TcpStream> {
+    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+    // SAFETY: the descriptor is open for the duration of the call.
+    if unsafe { android_setsocknetwork(network, socket.as_raw_fd()) } != 0 {
+        return Err(io::Error::last_os_error());
     }
-    result
+    socket.connect(address).await
 }
 
 fn resolve(network: u64, host: String) -> io::Result<Vec<IpAddr>> {

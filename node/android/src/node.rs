@@ -62,7 +62,7 @@ fn dialer(address: Option<SocketAddr>, shared: Arc<Shared>) -> Dialer {
         (Some(address), _) => Box::pin(TcpStream::connect(address)),
         #[cfg(target_os = "android")]
         (None, Some(network)) => Box::pin(crate::ndk::connect(network, host, port)),
-        (None, _) => Box::pin(TcpStream::connect((host, port))),
+        (None, _) => Box::pin(BankClient::dial(host, port)),
     })
 }
 

@@ -1,6 +1,8 @@
 //! HTTP and WebSocket client for a bank's public listener. The caller chooses how TCP connections
 //! are made, because a phone may have to route them around a Wi-Fi network without internet.
 
+mod happy_eyeballs;
+
 use super::RelayedProblem;
 use axum::body::{Body, Bytes, to_bytes};
 use axum::http::{Request, StatusCode, Uri, header};
@@ -18,9 +20,10 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::future::ready;
 use std::io;
+use std::net::SocketAddr;
 use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
-use tokio::net::TcpStream;
+use tokio::net::{TcpStream, lookup_host};
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
@@ -73,7 +76,29 @@ pub struct BankClient {
 impl BankClient {
     /// A client that uses the system's resolver and routes.
     pub fn new(origin: String) -> Self {
-        Self::with_dialer(origin, Arc::new(|host, port| Box::pin(TcpStream::connect((host, port)))))
+        Self::with_dialer(origin, Arc::new(|host, port| Box::pin(Self::dial(host, port))))
+    }
+
+    /// The default [`Dialer`]: resolves `host` and [races](Self::race) its addresses.
+    ///
+    /// # Errors
+    /// The resolver's error, or that of the last attempt to fail.
+    pub async fn dial(host: String, port: u16) -> io::Result<TcpStream> {
+        let addresses = lookup_host((host, port)).await?.collect();
+        Self::race(addresses, TcpStream::connect).await
+    }
+
+    /// Connects to whichever address answers first, for a [`Dialer`] with its own resolver or
+    /// sockets. As in Happy Eyeballs (RFC 8305), address families alternate, and each attempt starts
+    /// 250 ms after the previous one, or as soon as one fails.
+    ///
+    /// # Errors
+    /// That of the last attempt to fail, or `NotFound` without addresses.
+    pub async fn race<F: Future<Output = io::Result<TcpStream>>>(
+        addresses: Vec<SocketAddr>,
+        attempt: impl FnMut(SocketAddr) -> F,
+    ) -> io::Result<TcpStream> {
+        happy_eyeballs::race(addresses, attempt).await
     }
 
     /// A client that connects through `dialer`.
