@@ -4,14 +4,14 @@
 
 mod errors;
 mod listeners;
+mod storage;
 
 #[doc(hidden)]
 pub use crate::storage::paths::{db_file, journal_dir};
 pub use errors::{BuildError, RunError};
 
-use crate::bank::archiver::Loaded;
 use crate::bank::handle::{AskBankError, BankHandle};
-use crate::bank::high_water::{HighWater, load_checked};
+use crate::bank::high_water::HighWater;
 use crate::bank::mesh::{self, Intake};
 use crate::bank::task::{self, BankTaskError};
 use crate::base::bounds::{FREE_BYTES_MIN, PUBLISH_QUEUE_MAX};
@@ -27,8 +27,8 @@ use crate::jobs::limit_renewal::Renewer;
 use crate::jobs::{self, operations_file, replication};
 use crate::keys;
 use crate::keys::certificates::withdraw;
-use crate::recovery::operations_file::{OperationsFileState, WriteError, flush, records};
-use crate::recovery::rebuild::{UNPACKED, has_books, placeholder_rows};
+use crate::recovery::operations_file::{OperationsFileState, flush, records};
+use crate::recovery::rebuild::UNPACKED;
 use crate::service::Service;
 use crate::service::admission::Admission;
 use crate::service::cache::CustomerCache;
@@ -38,25 +38,22 @@ use crate::service::payments::sweeps;
 use crate::service::safety::projection;
 use crate::service::state::ServiceState;
 use crate::service::system::resume;
-use crate::storage::db::{Database, if_migrated, recoveries};
-use crate::storage::journal::{self, JournalLocation, JournalStore, restore_detection};
+use crate::storage::journal::{JournalLocation, restore_detection};
 use crate::telemetry::health::{Monitor, Phase, Queue};
 use crate::telemetry::write_probe;
 use hundi_journal::bank::HandleError;
 use hundi_journal::input::Input;
 use hundi_journal::operation::InstallError;
-use hundi_ledger::id::BankNumber;
-use hundi_ledger::record::network::Network;
-use hundi_node::daemon::{self, Daemon, Listener, StoreFailed};
-use hundi_node::engine;
+use hundi_node::daemon::{self, Daemon, Listener, Platform, StoreFailed};
+use hundi_node::engine::{self, Control};
 use hundi_node::home::Home;
 use hundi_node::serve::serve;
 use listeners::{bind_compat, bind_public, serve_monitoring};
 use std::future::{Future, pending};
 use std::net::SocketAddr;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
+use storage::{OpenedStorage, RestoreState, open_journal};
 use tokio::net::TcpListener;
 use tokio::sync::{Mutex, Notify, mpsc, watch};
 use tokio::task::{JoinError, JoinHandle, JoinSet};
@@ -137,7 +134,7 @@ pub async fn build_with_options(
     clock: Clock,
     options: Options,
 ) -> Result<Application, BuildError> {
-    let Options { android, penalty, webhooks, rails } = options;
+    let Options { android, penalty, webhooks, rails, full_sync } = options;
     let Config {
         home, access, store, listen, api, monitoring, mdns, reach, peers, bluetooth, ..
     } = config;
@@ -182,7 +179,7 @@ pub async fn build_with_options(
     if installed.iter().any(|installed| !loaded.certificates.contains(installed)) {
         return Err(BuildError::OlderCertificates);
     }
-    let (daemon, listener, node) = Daemon::start(daemon::Config {
+    let node = daemon::Config {
         network: network.clone(),
         store: home.store(),
         keys: None,
@@ -196,8 +193,10 @@ pub async fn build_with_options(
             ..engine::Config::default()
         },
         free_bytes_min: FREE_BYTES_MIN,
-    })
-    .await?;
+    };
+    let filter = Control::Filter { bank: number, full_sync };
+    let (daemon, listener, node) =
+        Daemon::start_with(node, Platform::default(), vec![filter]).await?;
     if let Err(error) = daemon.transport().set_peers(peers.into_iter().collect()).await {
         tracing::error!(%error, "cannot set the configured mesh peers");
     }
@@ -227,6 +226,8 @@ pub async fn build_with_options(
         rescan,
         monitor: Arc::clone(&monitor),
         wake_notifier: news,
+        is_only_bank: network.definition().banks.len() == 1,
+        deferred: std::sync::Mutex::default(),
     };
     // Read the copies of the bank's signed records kept on a second disk. `prepare` submits them to
     // the ledger: if the journal lacks one, the journal is out of date.
@@ -314,93 +315,6 @@ pub async fn build_with_options(
         operations,
         high_water,
     })
-}
-
-/// Open storage handles and the bank state loaded from them.
-struct OpenedStorage {
-    journal: Arc<dyn JournalStore>,
-    db: Arc<dyn Database>,
-    /// The bank's signed records from the journal, to republish to peers.
-    records: Vec<Vec<u8>>,
-    bank: Loaded,
-    restore: RestoreState,
-    operations: Option<OperationsFileState>,
-    high_water: Option<Arc<HighWater>>,
-}
-
-/// Result of checking whether the journal was restored from backup. If so, signing must halt, or
-/// the bank could contradict records that it signed after the backup.
-struct RestoreState {
-    /// Unix time at which the restored journal ends; `None` if there is no restore to record.
-    since: Option<u64>,
-    /// Journal directory to mark once the restore is recorded, so that it is not detected again.
-    dir: Option<PathBuf>,
-}
-
-/// Opens the journal and customer database and replays the journal. Uses a blocking thread because
-/// replay can be slow.
-async fn open_journal(
-    place: JournalLocation,
-    home: &Home,
-    network: &Network,
-    number: BankNumber,
-    operations: Option<PathBuf>,
-    clock: Clock,
-) -> Result<OpenedStorage, BuildError> {
-    let (dir, people, network) = (journal_dir(home), db_file(home), network.clone());
-    let own = home.dir().to_owned();
-    let opened = tokio::task::spawn_blocking(move || {
-        let (journal, register) = journal::open_with_db(&place, &dir, &people, network.id())?;
-        let high_water =
-            journal.is_shared().then(|| HighWater::open(&own, Arc::clone(&register), clock));
-        let high_water = high_water.transpose()?.map(Arc::new);
-        let (loaded, records) = load_checked(&journal, (&network, number), high_water.as_deref())?;
-        let bank = &loaded.0;
-        if place != JournalLocation::Directory && bank.events() == 0 && has_books(&dir, &network)? {
-            return Err(BuildError::Beside(dir));
-        }
-        // The customer database may lack accounts that the journal has, if only the journal was
-        // restored from backup. Give those accounts placeholder names.
-        register.name(&placeholder_rows(bank, &*register, &[])?)?;
-        let records = crate::recovery::named_grants::purge(&*journal, &*register, bank, records)?;
-        if_migrated(recoveries::delete_unwritten(&*register, bank.events()))?;
-        let dir = Some(dir).filter(|_| place == JournalLocation::Directory);
-        let is_copy = match &dir {
-            Some(dir) if bank.events() > 0 => restore_detection::is_copy(dir)?,
-            _ => false,
-        };
-        let is_old = is_copy || bank.fault().is_some();
-        let operations = operations.map(|path| {
-            let opened = OperationsFileState::open(&path, (&*journal, &*register, bank), is_old);
-            opened.map_err(|error: WriteError| {
-                let error = error.to_string();
-                BuildError::OperationsFile { path, error }
-            })
-        });
-        let operations = operations.transpose()?;
-        let is_behind = matches!(operations, Some(OperationsFileState::AheadOfJournal(..)))
-            && bank.fault().is_none();
-        let since = (is_copy || is_behind).then(|| {
-            // An empty journal has no last event, so fall back to the network's start time.
-            bank.decided_at().max(u64::from(network.definition().start))
-        });
-        if let Some(dir) = dir.as_deref().filter(|_| !is_copy) {
-            // A journal with events but no marker file counts as a restored copy. Write the marker
-            // before the first event, so that a crash in between causes no false alarm.
-            restore_detection::mark(dir)?;
-        }
-        let copied = RestoreState { since, dir: dir.filter(|_| is_copy) };
-        Ok(OpenedStorage {
-            journal,
-            db: register,
-            records,
-            bank: loaded,
-            restore: copied,
-            operations,
-            high_water,
-        })
-    });
-    opened.await?
 }
 
 /// Brings the ledger up to date at startup:
@@ -546,6 +460,7 @@ impl Application {
         intakes.spawn(jobs::write_probe::run(Arc::clone(&shared)));
         intakes.spawn(projection::run(Arc::clone(&shared)));
         intakes.spawn(renewer.run());
+        intakes.spawn(jobs::mesh_access::run(Arc::clone(&shared)));
         intakes.spawn(jobs::offline_policies::run(Arc::clone(&shared)));
         if let Some(high_water) = &self.high_water {
             intakes.spawn(replication::run(Arc::clone(&shared), Arc::clone(high_water)));

@@ -13,6 +13,7 @@ mod import;
 mod invitations;
 mod keys;
 mod limits;
+mod mesh;
 mod moment;
 mod payment;
 mod programs;

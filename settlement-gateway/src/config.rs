@@ -16,6 +16,7 @@ use compat::CompatApi;
 use export_columns::Column;
 use hundi_journal::renewal::Penalty;
 use hundi_node::daemon::Bluetooth;
+use hundi_node::engine::control::FullSync;
 use hundi_node::home::Home;
 use hundi_risk::limit::Tiers;
 use ipnet::IpNet;
@@ -59,9 +60,8 @@ pub struct Config {
     pub bluetooth: Option<Bluetooth>,
     /// Interval between checks for passed deadlines, such as those of holds and pending refunds.
     pub tick: Duration,
-    /// Interval at which all stored messages from peers, such as offline payments, are resubmitted
-    /// for settlement, in case the gateway was overloaded, halted or missing data when they
-    /// arrived.
+    /// Interval at which undecided messages from peers, such as offline payments, are resubmitted
+    /// for settlement, in case the gateway was halted or missing data when they arrived.
     pub rescan: Duration,
     /// Graceful shutdown timeout.
     pub drain: Duration,
@@ -80,6 +80,8 @@ pub struct Options {
     pub webhooks: webhooks::Webhooks,
     /// Providers, currency exchange and plugins.
     pub rails: rails::Rails,
+    /// Which unscoped mesh peers get every customer's records.
+    pub full_sync: FullSync,
 }
 
 /// Configuration of the public listener, which serves the web wallet and customer API.

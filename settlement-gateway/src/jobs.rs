@@ -2,6 +2,7 @@
 
 pub(crate) mod expiry;
 pub(crate) mod limit_renewal;
+pub(crate) mod mesh_access;
 pub(crate) mod offline_policies;
 pub(crate) mod operations_file;
 pub(crate) mod replication;

@@ -2,6 +2,7 @@
 
 pub(crate) mod health;
 mod host;
+pub(crate) mod limits;
 mod log_targets;
 pub(crate) mod mandate_signals;
 pub(crate) mod metrics;

@@ -13,21 +13,28 @@ use crate::storage::journal::JournalStore;
 use crate::telemetry::health::Monitor;
 use hundi_journal::output::{RetryReason, Verdict};
 use hundi_journal::prepare::Submission;
-use hundi_ledger::id::{BankNumber, NetworkId, Serial};
+use hundi_ledger::id::{BankNumber, Hash, NetworkId, Serial};
 use hundi_ledger::record::grant::Grant;
 use hundi_ledger::record::item::{Item, Subject};
-use hundi_ledger::replica::Key;
+use hundi_ledger::replica::{Key, Shelf as _};
 use hundi_node::daemon::{Daemon, DaemonEvent, Listener};
 use hundi_node::engine::limits::PUBLISH_ITEMS_MAX;
 use hundi_node::engine::output::Published;
-use hundi_node::engine::{Event, ask};
-use std::sync::Arc;
+use hundi_node::engine::{Control, Event, ask};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use std::{future, mem};
 use tokio::sync::{Notify, mpsc};
 use tokio::time::Instant;
 use tracing::Instrument;
+
+/// Items that a rescan reads from the mesh node at once, so that links are served in between.
+const RESCAN_PAGE_ITEMS: usize = 1_024;
+
+/// Maximum number of deferred items that the periodic rescan remembers.
+const DEFERRED_ITEMS_MAX: usize = 262_144;
 
 /// Publishes the bank's signed records to the peer-to-peer network: those in `first`, which peers
 /// may have missed before this gateway restarted, then each new batch from `inbox`.
@@ -86,6 +93,26 @@ pub(crate) struct Intake {
     pub(crate) monitor: Arc<Monitor>,
     /// Wakes the task that notifies payees of incoming payments.
     pub(crate) wake_notifier: Arc<Notify>,
+    /// Whether the network has no other bank to pass payments to.
+    pub(crate) is_only_bank: bool,
+    /// Items that the bank asked to see again later.
+    pub(crate) deferred: Mutex<BTreeSet<Key>>,
+}
+
+/// A submission, and the key of each of its items.
+struct Batch {
+    submission: Submission,
+    keys: Vec<Key>,
+    /// The entries' bytes, unless the network has only one bank.
+    entries: Entries,
+}
+
+type Entries = BTreeMap<Key, Vec<u8>>;
+
+impl Batch {
+    fn new(network: &NetworkId) -> Self {
+        Self { submission: Submission::new(network), keys: Vec::new(), entries: Entries::new() }
+    }
 }
 
 impl Intake {
@@ -106,27 +133,33 @@ impl Intake {
     }
 
     /// Submits signed messages for settlement as the gateway's peer-to-peer node receives them.
-    /// Also resubmits all that the node stores, periodically and whenever arrival events were
-    /// missed.
+    /// Also resubmits the undecided ones periodically, and all that the node stores whenever
+    /// arrival events were missed.
     async fn listen(self, mut listener: Listener) {
         let mut rescan_at = Instant::now() + self.rescan;
         loop {
-            if take_missed_flag(&listener.missed) || rescan_at <= Instant::now() {
+            let has_missed = take_missed_flag(&listener.missed);
+            if has_missed || rescan_at <= Instant::now() {
                 rescan_at = Instant::now() + self.rescan;
-                if !should_continue(self.submit_stored_items().await, &listener) {
+                let submitted = if has_missed {
+                    self.submit_stored_items().await
+                } else {
+                    self.submit_undecided_items().await
+                };
+                if !should_continue(submitted, &listener) {
                     return;
                 }
             }
             tokio::select! {
                 daemon_event = listener.events.recv() => {
                     let Some(daemon_event) = daemon_event else { return };
-                    let mut submission = Submission::new(&self.network);
-                    self.collect_event(daemon_event, &mut submission);
-                    while !submission.is_full() {
+                    let mut batch = Batch::new(&self.network);
+                    self.collect_event(daemon_event, &mut batch);
+                    while !batch.submission.is_full() {
                         let Ok(daemon_event) = listener.events.try_recv() else { break };
-                        self.collect_event(daemon_event, &mut submission);
+                        self.collect_event(daemon_event, &mut batch);
                     }
-                    if !should_continue(self.submit(submission).await, &listener) {
+                    if !should_continue(self.submit(batch).await, &listener) {
                         return;
                     }
                 }
@@ -145,24 +178,48 @@ impl Intake {
         self.submit_items(items).await
     }
 
+    /// Resubmits the undecided entries and the deferred items, one page at a time.
+    async fn submit_undecided_items(&self) -> Result<(), AskBankError> {
+        let undecided = self.daemon.ask(|engine, shelf| engine.undecided_keys(shelf)).await;
+        let mut keys = mem::take(&mut *self.deferred());
+        keys.extend(undecided.map_err(|_| AskBankError::Stopping)?);
+        for page in Vec::from_iter(keys).chunks(RESCAN_PAGE_ITEMS) {
+            self.submit_items(self.read(page.to_vec()).await?).await?;
+        }
+        Ok(())
+    }
+
+    /// Reads those of the items that the node still stores.
+    async fn read(&self, keys: Vec<Key>) -> Result<Vec<Vec<u8>>, AskBankError> {
+        let read = self.daemon.ask(move |engine, shelf| {
+            let view = engine.view(shelf);
+            keys.iter().filter_map(|key| view.item(key)).collect()
+        });
+        read.await.map_err(|_| AskBankError::Stopping)
+    }
+
+    fn deferred(&self) -> MutexGuard<'_, BTreeSet<Key>> {
+        self.deferred.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// Submits encoded signed messages (items) for settlement in batches, skipping those that
     /// concern other banks.
     ///
     /// # Errors
     /// See [`Intake::submit_stored_items`].
     pub(crate) async fn submit_items(&self, items: Vec<Vec<u8>>) -> Result<(), AskBankError> {
-        let mut submission = Submission::new(&self.network);
+        let mut batch = Batch::new(&self.network);
         for bytes in items {
-            self.add(&bytes, &mut submission);
-            if submission.is_full() {
-                let full = mem::replace(&mut submission, Submission::new(&self.network));
+            self.add(&bytes, &mut batch);
+            if batch.submission.is_full() {
+                let full = mem::replace(&mut batch, Batch::new(&self.network));
                 self.submit(full).await?;
             }
         }
-        self.submit(submission).await
+        self.submit(batch).await
     }
 
-    fn collect_event(&self, daemon_event: DaemonEvent, submission: &mut Submission) {
+    fn collect_event(&self, daemon_event: DaemonEvent, batch: &mut Batch) {
         let DaemonEvent { event, item } = daemon_event;
         let arrived = match event {
             Event::ItemNew { .. } => item,
@@ -184,15 +241,19 @@ impl Intake {
             _ => None,
         };
         if let Some(bytes) = arrived {
-            self.add(&bytes, submission);
+            self.add(&bytes, batch);
         }
     }
 
-    fn add(&self, bytes: &[u8], submission: &mut Submission) {
+    fn add(&self, bytes: &[u8], batch: &mut Batch) {
         if let Ok(item) = Item::decode(&self.network, bytes)
             && self.is_relevant(bytes, &item)
         {
-            submission.push(bytes, item);
+            batch.keys.push(Key::of(&item));
+            if !self.is_only_bank && matches!(item, Item::Entry(_)) {
+                batch.entries.insert(Key::of(&item), bytes.to_vec());
+            }
+            batch.submission.push(bytes, item);
         }
     }
 
@@ -211,7 +272,8 @@ impl Intake {
         }
     }
 
-    async fn submit(&self, submission: Submission) -> Result<(), AskBankError> {
+    async fn submit(&self, batch: Batch) -> Result<(), AskBankError> {
+        let Batch { submission, keys, mut entries } = batch;
         if submission.is_empty() {
             return Ok(());
         }
@@ -223,6 +285,53 @@ impl Intake {
         self.monitor.metrics.record_mesh_submission(since.elapsed());
         let later = outputs.verdicts.iter().filter(|verdict| is_deferred(verdict)).count();
         span.in_scope(|| tracing::debug!(items, later, "items from the mesh"));
+        let mut new = Vec::new();
+        for (key, verdict) in keys.into_iter().zip(&outputs.verdicts) {
+            match verdict {
+                Verdict::Decided { entry, duplicate: false, .. }
+                | Verdict::Held { entry, duplicate: false, .. } => {
+                    new.extend(entries.remove(&key).map(|bytes| (*entry, bytes)));
+                }
+                Verdict::Later(RetryReason::Capacity { .. }) => {
+                    self.monitor.limits.count("entries_per_device");
+                }
+                _ => {}
+            }
+            if is_deferred(verdict) && !self.defer(key) {
+                self.monitor.limits.count("deferred_items");
+            }
+        }
+        self.route(new).await
+    }
+
+    /// Returns `false` if there is no room. An entry is retried anyway; other items wait for the
+    /// next start.
+    fn defer(&self, key: Key) -> bool {
+        let mut deferred = self.deferred();
+        let has_room = deferred.len() < DEFERRED_ITEMS_MAX;
+        if has_room {
+            deferred.insert(key);
+        }
+        has_room
+    }
+
+    /// Passes newly recorded payments on to their payees at other banks. Only this bank can read
+    /// whom they pay.
+    async fn route(&self, entries: Vec<(Hash, Vec<u8>)>) -> Result<(), AskBankError> {
+        if entries.is_empty() {
+            return Ok(());
+        }
+        let own = self.number;
+        let deliveries = self.bank.ask(move |bank| {
+            let delivery = |(id, entry): (Hash, Vec<u8>)| {
+                let payee = bank.entry(&id)?.opened?.payee();
+                (payee.bank != own).then_some(Control::Deliver { payee, entry })
+            };
+            entries.into_iter().filter_map(delivery).collect::<Vec<_>>()
+        });
+        for delivery in deliveries.await? {
+            self.daemon.control(delivery).await.map_err(|_| AskBankError::Stopping)?;
+        }
         Ok(())
     }
 }

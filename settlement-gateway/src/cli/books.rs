@@ -11,7 +11,7 @@ use hundi_gateway::base::format::show_moment;
 use hundi_gateway::dto::accounts::{Account, Accounts};
 use hundi_gateway::dto::books::{Audit, Books, BooksReport};
 use hundi_gateway::dto::entries::SubmitResponse;
-use hundi_gateway::dto::status::{Fault, FaultRecord, Resume, Status};
+use hundi_gateway::dto::status::{Fault, FaultRecord, FullStatus, Resume, Status};
 use hundi_gateway::dto::upgrade::Upgrade;
 use hundi_gateway::keys;
 use hundi_gateway::recovery::rebuild::unmigrated_journal;
@@ -237,7 +237,7 @@ pub(super) fn submit(client: &Client, file: &Path) -> Result<Report, Failure> {
 const CLOCK_SKEW_SECONDS_MAX: u64 = 60;
 
 pub(super) fn status(client: &Client) -> Result<Report, Failure> {
-    let status: Status = client.get("/v1/status")?;
+    let FullStatus { base: status, mesh, .. } = client.get("/v1/status")?;
     let listen: Vec<String> = status.listen.iter().map(SocketAddr::to_string).collect();
     let mut shown = format!(
         "bank      {}\nnetwork   {}\nepoch     {}\ndigest    {}\nlistening {}\nlinks     {}\nauthors   {}\n\
@@ -257,6 +257,7 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
         status.proofs.join(", "),
         status.frozen.join(", "),
     );
+    shown += &super::mesh::describe(&mesh);
     let mut add = |label, text: &str| shown += &paragraph(label, text);
     // Ignore errors: a gateway on an earlier release lacks this route.
     let upgrade: Option<Upgrade> = client.get("/v1/upgrade").ok();
@@ -332,6 +333,7 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
     let exit = if status.stopped { EXIT_REFUSED } else { EXIT_OK };
     let mut report = Report { exit, ..Report::answered(shown, &status) };
     report.json["upgrade"] = json!(upgrade);
+    report.json["mesh"] = json!(mesh);
     Ok(report)
 }
 

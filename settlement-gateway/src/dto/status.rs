@@ -166,3 +166,37 @@ pub struct Peers {
 
 #[doc(hidden)]
 pub use self::StaleJournal as Newer;
+
+/// What the gateway shares with its peers, and the limits that it has reached.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct Mesh {
+    /// The number of frozen or double-spending devices whose limits have not lapsed.
+    pub alerts: u64,
+    /// The number of connected peers that get all records only because of the `full_sync` setting.
+    pub full_sync_peers: u64,
+    /// The number of connected peers of an earlier release that expect all records but get only
+    /// those that concern them.
+    pub earlier_peers_filtered: u64,
+    /// The number of connected village boxes that no account's village settings name.
+    pub unknown_boxes: u64,
+    /// How often each limit was reached since the start, by name. Zero counts are omitted.
+    pub limits_reached: BTreeMap<String, u64>,
+}
+
+/// [`Status`], with the state of the mesh.
+#[derive(Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct FullStatus {
+    /// The fields that every release has.
+    #[serde(flatten)]
+    pub base: Status,
+    /// Empty from a gateway of an earlier release.
+    #[serde(default)]
+    pub mesh: Mesh,
+}
+
+super::extended::extend_schema!(FullStatus, Status, {
+    /// What the gateway shares with its peers, and the limits that it has reached.
+    mesh: Mesh,
+});

@@ -13,6 +13,7 @@ use crate::service::risk::auto_limits;
 use crate::storage::journal::StoreError;
 use crate::telemetry::renewal_signals::{PendingSignals, RenewalRequest, merge_request};
 use hundi_journal::input::Input;
+use hundi_journal::refusal::IssueGrantError;
 use hundi_journal::renewal::{Renewal, RenewalSettings};
 use hundi_ledger::id::PublicKey;
 use std::collections::{BTreeMap, BTreeSet};
@@ -151,12 +152,20 @@ impl Renewer {
         here: BTreeSet<PublicKey>,
     ) -> Result<Vec<PublicKey>, AskBankError> {
         let now = u32::try_from(self.app.clock.now()).unwrap_or(u32::MAX);
+        let monitor = Arc::clone(&self.app.monitor);
         let query = self.app.bank.ask(move |bank| {
             let (mut due, mut later) = (Vec::new(), Vec::new());
             for (author, standing) in rows {
                 let is_here = here.contains(&author);
                 match bank.renewal(&author, &standing, is_here, now) {
                     Renewal::Due(_) => {
+                        match bank.authors().get(&author).map(|it| it.check_grant_limits(now)) {
+                            Some(Err(IssueGrantError::Crowded { .. })) => {
+                                monitor.limits.count("checkpoint_names");
+                            }
+                            Some(Err(_)) => monitor.limits.count("grants_per_device"),
+                            _ => {}
+                        }
                         due.push((author, standing, is_here));
                         later.push(author);
                     }

@@ -138,6 +138,7 @@ pub(crate) struct Monitor {
     queues: Mutex<Vec<Queue>>,
     pub(crate) metrics: Metrics,
     pub(crate) writes: WriteHealth,
+    pub(crate) limits: super::limits::LimitCounts,
     /// Devices whose offline spending allowance the background renewal job should check.
     pub(crate) renewals: RenewalSignals,
     pub(crate) account_numbers: crate::base::account_number::AccountNumberIndex,
@@ -157,6 +158,7 @@ impl Monitor {
             queues: Mutex::default(),
             metrics: Metrics::new(),
             writes: WriteHealth::default(),
+            limits: super::limits::LimitCounts::default(),
             renewals: RenewalSignals::default(),
             account_numbers: crate::base::account_number::AccountNumberIndex::default(),
             new_events: Notify::new(),

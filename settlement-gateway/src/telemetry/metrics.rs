@@ -8,6 +8,7 @@
 use super::host::HostStats;
 use super::write_probe::STORES;
 use crate::base::format;
+use crate::dto::status::Mesh;
 use prometheus_client::encoding::text;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -81,6 +82,15 @@ const DIFFERENCES: MetricSpec =
 const RATES_ERROR: MetricSpec =
     MetricSpec("rates_error", "1 if the exchange rates are stale or failed to load");
 
+const ALERTS: MetricSpec =
+    MetricSpec("mesh_alerts", "Freezes and double-spend proofs that every shop must hold");
+const LIMITS: MetricSpec =
+    MetricSpec("mesh_limits_reached", "Times that each mesh limit was reached");
+const PEERS: MetricSpec = MetricSpec(
+    "mesh_peers",
+    "Peers that need attention: `full_sync`, `earlier_filtered` or `unknown_box`",
+);
+
 type OneLabel<V> = [(&'static str, V); 1];
 type TwoLabels<V> = [(&'static str, V); 2];
 
@@ -114,6 +124,9 @@ pub(crate) struct Metrics {
     rates_error: Gauge,
     pool: Family<OneLabel<String>, Gauge>,
     exposure: Family<OneLabel<String>, Gauge>,
+    alerts: Gauge,
+    limits: Family<OneLabel<String>, Counter>,
+    peers: Family<OneLabel<&'static str>, Gauge>,
 }
 
 impl fmt::Debug for Metrics {
@@ -192,6 +205,9 @@ impl Metrics {
             rates_error: register(&mut registry, &RATES_ERROR, Gauge::default()),
             pool: register(&mut registry, &POOL, Family::default()),
             exposure: register(&mut registry, &EXPOSURE, Family::default()),
+            alerts: register(&mut registry, &ALERTS, Gauge::default()),
+            limits: register(&mut registry, &LIMITS, Family::default()),
+            peers: register(&mut registry, &PEERS, Family::default()),
             registry,
         };
         // Create the counters of forged submissions at zero. Prometheus's `increase()` needs an
@@ -243,6 +259,21 @@ impl Metrics {
         self.external_reviews.set(clamped(readings.reviews));
         self.differences.set(clamped(readings.differences));
         self.rates_error.set(i64::from(readings.has_rates_error));
+    }
+
+    pub(crate) fn set_mesh(&self, mesh: &Mesh) {
+        self.alerts.set(clamped(mesh.alerts));
+        for (limit, count) in &mesh.limits_reached {
+            let counter = self.limits.get_or_create(&[("limit", limit.clone())]);
+            counter.inner().fetch_max(*count, Ordering::Relaxed);
+        }
+        for (kind, count) in [
+            ("full_sync", mesh.full_sync_peers),
+            ("earlier_filtered", mesh.earlier_peers_filtered),
+            ("unknown_box", mesh.unknown_boxes),
+        ] {
+            self.peers.get_or_create(&[("kind", kind)]).set(clamped(count));
+        }
     }
 
     /// Updates the gauges from `readings` and encodes all metrics in Prometheus text format.
@@ -344,6 +375,8 @@ mod tests {
             differences: 0,
             has_rates_error: false,
         });
+        let limits_reached = [("links".to_owned(), 1)].into();
+        metrics.set_mesh(&Mesh { limits_reached, ..Mesh::default() });
         let text = metrics.render(&readings).unwrap();
         assert!(text.ends_with("# EOF\n"), "{text}");
         let described = text.split("# HELP ").skip(1).map(|of| {
@@ -368,6 +401,6 @@ mod tests {
         let documented = text.lines().filter(|line| line.starts_with(&format!("| `{PREFIX}_")));
         let rows = rows();
         assert_eq!(documented.collect::<Vec<_>>(), rows, "\n{}", rows.join("\n"));
-        assert_eq!(rows.len(), 27);
+        assert_eq!(rows.len(), 30);
     }
 }

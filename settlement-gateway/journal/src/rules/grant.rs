@@ -10,7 +10,7 @@ use crate::input::GrantTerms;
 use crate::limits::DISCLOSURE_SECONDS;
 use crate::refusal::HandleError;
 use crate::state::event::{CARDS_FORMAT, Change};
-use crate::state::{EntryStatus, GrantState, Source};
+use crate::state::{Author, EntryStatus, GrantState, Source};
 use crate::work::Work;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -116,19 +116,8 @@ impl Work<'_> {
         if author.freeze.is_some() || author.proof.is_some() {
             return Err(IssueGrantError::Frozen.into());
         }
-        let now = self.now_u32();
-        let is_over = |it: &GrantState| author.has_ended(it.grant.serial) && it.grant.expiry < now;
-        let open = author.grants.values().filter(|it| !it.ended);
-        let alive = open.clone().filter(|it| !is_over(it)).count();
-        let last = author.grants.keys().next_back().map_or(0, |serial| serial.0);
-        let last = last.max(author.serial_above.0);
-        // The counts include the enrolment grant, hence `>` rather than `>=`.
-        if alive > GRANTS_PER_AUTHOR_MAX || open.count() > GRANTS_HELD_MAX || last >= SERIAL_MAX {
-            return Err(IssueGrantError::TooMany.into());
-        }
-        if let Some(until) = author.crowded_until() {
-            return Err(IssueGrantError::Crowded { until }.into());
-        }
+        author.check_grant_limits(self.now_u32())?;
+        let last = author.last_serial();
         let (currency, customer) = (author.currency, author.customer);
         let sealing = self.keys.sealing.first().ok_or(IssueGrantError::NoSealingKey)?;
         let first_sequence = author.undecided_from();
@@ -294,5 +283,29 @@ impl Work<'_> {
                 _ => {}
             }
         }
+    }
+}
+
+impl Author {
+    /// Checks the limits on a device's grants and open payments, which can withhold a new grant.
+    ///
+    /// # Errors
+    /// [`IssueGrantError::TooMany`] or [`IssueGrantError::Crowded`].
+    pub fn check_grant_limits(&self, now: u32) -> Result<(), IssueGrantError> {
+        let is_over = |it: &GrantState| self.has_ended(it.grant.serial) && it.grant.expiry < now;
+        let open = self.grants.values().filter(|it| !it.ended);
+        let alive = open.clone().filter(|it| !is_over(it)).count();
+        // The counts include the enrolment grant, hence `>` rather than `>=`.
+        if alive > GRANTS_PER_AUTHOR_MAX
+            || open.count() > GRANTS_HELD_MAX
+            || self.last_serial() >= SERIAL_MAX
+        {
+            return Err(IssueGrantError::TooMany);
+        }
+        self.crowded_until().map_or(Ok(()), |until| Err(IssueGrantError::Crowded { until }))
+    }
+
+    fn last_serial(&self) -> u16 {
+        self.grants.keys().next_back().map_or(0, |serial| serial.0).max(self.serial_above.0)
     }
 }

@@ -1,6 +1,7 @@
 //! Former names of settings, which files and environment variables may still use.
 
-use super::{KEYS, Key, MORE_KEYS, RawSetting};
+use super::table::MORE_KEYS;
+use super::{KEYS, Key, RawSetting};
 
 /// Renamed settings, as pairs of former and current name.
 const ALIASES: [(&str, &str); 5] = [

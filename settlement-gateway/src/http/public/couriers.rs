@@ -36,6 +36,9 @@ pub(super) async fn submit_parcel(
 ) -> Result<Vec<u8>, Problem> {
     authenticate_upload(&public, request.headers(), "parcel").await?;
     let place = public.parcel_permits.try_acquire().ok();
+    if place.is_none() {
+        public.app.monitor.limits.count("parcel_uploads");
+    }
     let Some(_place) = place.filter(|_| public.app.monitor.writes.is_journal_writable()) else {
         return Err(Problem::unavailable("the bank is busy: try again in a minute"));
     };

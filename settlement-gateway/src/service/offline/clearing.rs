@@ -238,10 +238,12 @@ async fn import_file(app: &Service, file: &[u8]) -> Result<Clearings, Problem> {
 /// Collects banks' signing key certificates from both the clearing file and the peer-to-peer
 /// network, so that a sender cannot hide a key's revocation by leaving it out of the file.
 async fn certificates(app: &Service, others: Vec<Vec<u8>>) -> Result<Vec<Vec<u8>>, Problem> {
-    let mut items = app.daemon.items().await?;
-    items.extend(others);
-    let certificate = |item: &Vec<u8>| certificate(&app.network, item);
-    Ok(items.iter().filter_map(certificate).collect())
+    let held = app.daemon.ask(|engine, _| {
+        engine.replica().trust().certificates().map(|it| it.encode()).collect::<Vec<_>>()
+    });
+    let mut all = held.await?;
+    all.extend(others.iter().filter_map(|item| certificate(&app.network, item)));
+    Ok(all)
 }
 
 fn certificate(network: &NetworkId, item: &[u8]) -> Option<Vec<u8>> {

@@ -7,7 +7,8 @@ use crate::service::error::Problem;
 use crate::storage::db::erase::{self, ErasureTarget};
 use hundi_journal::account::CustomerId;
 use hundi_journal::transaction::Key;
-use hundi_ledger::id::PublicKey;
+use hundi_ledger::id::{AuthorId, PublicKey};
+use hundi_node::engine::Control;
 use std::sync::atomic::Ordering;
 
 /// Completes erasures that are in the journal but not yet applied to the database, as after a crash
@@ -55,6 +56,8 @@ pub(crate) async fn erase_accounts(
 /// Deletes the named grants that earlier releases signed for these devices.
 async fn erase_named_grants(app: &Service, devices: Vec<PublicKey>) -> Result<(), Problem> {
     let network = app.network;
+    let authors = devices.iter().map(|key| AuthorId { bank: app.number, key: *key }).collect();
+    app.daemon.control(Control::ForgetNames { authors }).await?;
     let grants = app.bank.ask(move |bank| named_grants::grant_keys(bank, &devices)).await?;
     if app.with_journal(move |journal| named_grants::delete(journal, &network, &grants)).await? {
         app.flush.record_deletions.fetch_add(1, Ordering::SeqCst);

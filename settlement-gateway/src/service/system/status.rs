@@ -3,7 +3,7 @@
 use super::resume;
 use crate::base::clock::is_suspect;
 use crate::dto::staff::Role::Admin;
-use crate::dto::status::{Fault, FaultRecord, Peers, Status};
+use crate::dto::status::{Fault, FaultRecord, FullStatus, Mesh, Peers, Status};
 use crate::service::Service;
 use crate::service::command::{Call, Command, change, read};
 use crate::service::error::Problem;
@@ -30,7 +30,7 @@ pub(crate) fn commands() -> Vec<Command> {
 /// journal. A sample is enough to identify the signing key.
 const FAULT_ROWS_MAX: usize = 50;
 
-async fn status(Call { app, .. }: Call) -> Result<Status, Problem> {
+async fn status(Call { app, .. }: Call) -> Result<FullStatus, Problem> {
     let listen = app.daemon.listening().await?;
     let (status, frozen) =
         app.daemon.ask(|engine, _| (engine.status(), frozen_authors(engine))).await?;
@@ -43,7 +43,7 @@ async fn status(Call { app, .. }: Call) -> Result<Status, Problem> {
     let (due, fault, clock_doubted, bank_time) = query.await?;
     let HealthSnapshot { epoch, events, stopped, counts, .. } = app.monitor.snapshot();
     let refused = app.monitor.unwritable_stores().into_iter();
-    Ok(Status {
+    let base = Status {
         network: app.network.to_string(),
         bank: app.number.0,
         author: status.author.map(|author| author.to_string()),
@@ -76,6 +76,21 @@ async fn status(Call { app, .. }: Call) -> Result<Status, Problem> {
         rejected: counts.rejected,
         contested: counts.contested,
         returned: counts.returned,
+    };
+    Ok(FullStatus { base, mesh: mesh(&app).await? })
+}
+
+pub(crate) async fn mesh(app: &Service) -> Result<Mesh, Problem> {
+    let mut health = app.daemon.mesh_health().await?;
+    let now = u32::try_from(app.clock.now()).unwrap_or(u32::MAX);
+    let status = app.daemon.ask(move |engine, _| engine.mesh_status(now)).await?;
+    app.monitor.limits.add_to(&mut health.limits_reached);
+    Ok(Mesh {
+        alerts: health.alerts.live,
+        full_sync_peers: status.full_sync_peers as u64,
+        earlier_peers_filtered: status.earlier_peers_filtered as u64,
+        unknown_boxes: status.unknown_boxes.len() as u64,
+        limits_reached: health.limits_reached,
     })
 }
 

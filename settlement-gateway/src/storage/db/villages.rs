@@ -7,6 +7,7 @@ use crate::dto::villages::Village;
 use crate::storage::journal::StoreError;
 use hundi_journal::account::CustomerId;
 use hundi_journal::renewal::OfflineAllowance;
+use std::collections::BTreeSet;
 
 const VILLAGES: Collection<Village> = Collection::of("village");
 
@@ -19,6 +20,11 @@ pub(crate) fn default_settings() -> Village {
 
 pub(crate) fn for_account(db: &dyn Database, account: &CustomerId) -> Result<Village, StoreError> {
     Ok(VILLAGES.get(db, &account.0)?.unwrap_or_else(default_settings))
+}
+
+/// Returns the name of every box that some account uses.
+pub(crate) fn box_names(db: &dyn Database) -> Result<BTreeSet<String>, StoreError> {
+    Ok(VILLAGES.all(db)?.into_iter().filter_map(|village| village.near).collect())
 }
 
 /// Stores an account's offline spending terms and the name of the local relay through which its

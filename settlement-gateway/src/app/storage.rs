@@ -1,0 +1,103 @@
+//! Opens the gateway's stores at startup, and detects a restored journal.
+
+use super::BuildError;
+use crate::bank::archiver::Loaded;
+use crate::bank::high_water::{HighWater, load_checked};
+use crate::base::clock::Clock;
+use crate::recovery::operations_file::{OperationsFileState, WriteError};
+use crate::recovery::rebuild::{has_books, placeholder_rows};
+use crate::storage::db::{Database, if_migrated, recoveries};
+use crate::storage::journal::{self, JournalLocation, JournalStore, restore_detection};
+use crate::storage::paths::{db_file, journal_dir};
+use hundi_ledger::id::BankNumber;
+use hundi_ledger::record::network::Network;
+use hundi_node::home::Home;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+/// Open storage handles and the bank state loaded from them.
+pub(super) struct OpenedStorage {
+    pub(super) journal: Arc<dyn JournalStore>,
+    pub(super) db: Arc<dyn Database>,
+    /// The bank's signed records from the journal, to republish to peers.
+    pub(super) records: Vec<Vec<u8>>,
+    pub(super) bank: Loaded,
+    pub(super) restore: RestoreState,
+    pub(super) operations: Option<OperationsFileState>,
+    pub(super) high_water: Option<Arc<HighWater>>,
+}
+
+/// Result of checking whether the journal was restored from backup. If so, signing must halt, or
+/// the bank could contradict records that it signed after the backup.
+pub(super) struct RestoreState {
+    /// Unix time at which the restored journal ends; `None` if there is no restore to record.
+    pub(super) since: Option<u64>,
+    /// Journal directory to mark once the restore is recorded, so that it is not detected again.
+    pub(super) dir: Option<PathBuf>,
+}
+
+/// Opens the journal and customer database and replays the journal. Uses a blocking thread because
+/// replay can be slow.
+pub(super) async fn open_journal(
+    place: JournalLocation,
+    home: &Home,
+    network: &Network,
+    number: BankNumber,
+    operations: Option<PathBuf>,
+    clock: Clock,
+) -> Result<OpenedStorage, BuildError> {
+    let (dir, people, network) = (journal_dir(home), db_file(home), network.clone());
+    let own = home.dir().to_owned();
+    let opened = tokio::task::spawn_blocking(move || {
+        let (journal, register) = journal::open_with_db(&place, &dir, &people, network.id())?;
+        let high_water =
+            journal.is_shared().then(|| HighWater::open(&own, Arc::clone(&register), clock));
+        let high_water = high_water.transpose()?.map(Arc::new);
+        let (loaded, records) = load_checked(&journal, (&network, number), high_water.as_deref())?;
+        let bank = &loaded.0;
+        if place != JournalLocation::Directory && bank.events() == 0 && has_books(&dir, &network)? {
+            return Err(BuildError::Beside(dir));
+        }
+        // The customer database may lack accounts that the journal has, if only the journal was
+        // restored from backup. Give those accounts placeholder names.
+        register.name(&placeholder_rows(bank, &*register, &[])?)?;
+        let records = crate::recovery::named_grants::purge(&*journal, &*register, bank, records)?;
+        if_migrated(recoveries::delete_unwritten(&*register, bank.events()))?;
+        let dir = Some(dir).filter(|_| place == JournalLocation::Directory);
+        let is_copy = match &dir {
+            Some(dir) if bank.events() > 0 => restore_detection::is_copy(dir)?,
+            _ => false,
+        };
+        let is_old = is_copy || bank.fault().is_some();
+        let operations = operations.map(|path| {
+            let opened = OperationsFileState::open(&path, (&*journal, &*register, bank), is_old);
+            opened.map_err(|error: WriteError| {
+                let error = error.to_string();
+                BuildError::OperationsFile { path, error }
+            })
+        });
+        let operations = operations.transpose()?;
+        let is_behind = matches!(operations, Some(OperationsFileState::AheadOfJournal(..)))
+            && bank.fault().is_none();
+        let since = (is_copy || is_behind).then(|| {
+            // An empty journal has no last event, so fall back to the network's start time.
+            bank.decided_at().max(u64::from(network.definition().start))
+        });
+        if let Some(dir) = dir.as_deref().filter(|_| !is_copy) {
+            // A journal with events but no marker file counts as a restored copy. Write the marker
+            // before the first event, so that a crash in between causes no false alarm.
+            restore_detection::mark(dir)?;
+        }
+        let copied = RestoreState { since, dir: dir.filter(|_| is_copy) };
+        Ok(OpenedStorage {
+            journal,
+            db: register,
+            records,
+            bank: loaded,
+            restore: copied,
+            operations,
+            high_water,
+        })
+    });
+    opened.await?
+}

@@ -1,0 +1,32 @@
+//! The lines of `status` about the mesh, with the commands that resolve each warning.
+
+use hundi_gateway::dto::status::Mesh;
+use hundi_node::command_line::{limits_reached, paragraph};
+
+pub(super) fn describe(mesh: &Mesh) -> String {
+    let warnings = [
+        (
+            "full sync ",
+            mesh.full_sync_peers,
+            "peers that get every customer's records because of `full_sync`. Update their apps, \
+             then set `full_sync = \"listed\"`",
+        ),
+        (
+            "filtered  ",
+            mesh.earlier_peers_filtered,
+            "peers of an earlier release that get only their own records and alerts. If one is \
+             another gateway or an archive node, add its address to the `peers` setting",
+        ),
+        (
+            "boxes     ",
+            mesh.unknown_boxes,
+            "boxes that no account names, so idle villagers get no new limits through them. Run \
+             `hundi-gateway village ACCOUNT --box NAME` with the name on the box's poster",
+        ),
+    ];
+    let warnings = warnings.into_iter().filter(|(_, count, _)| *count > 0);
+    let warnings: String = warnings
+        .map(|(label, count, text)| paragraph(label, &format!("{count}: {text}")))
+        .collect();
+    format!("alerts    {}\n{warnings}{}", mesh.alerts, limits_reached(&mesh.limits_reached))
+}
