@@ -13,11 +13,12 @@ use libp2p::swarm::{NetworkBehaviour, StreamProtocol};
 use libp2p::{identify, mdns};
 
 use crate::config::{Config, StartError};
+use crate::counters::Counters;
 use crate::event::MessageId;
 use crate::gate::{Gate, Gossip};
 use crate::limits::{
     CONNECTIONS_PER_PEER, GOSSIP_BYTES_MAX, GOSSIP_HISTORY, GOSSIP_IDS_MAX, GOSSIP_SEEN,
-    OPENING_CONNECTIONS, PENDING_CONNECTIONS,
+    MDNS_QUERY_INTERVAL, OPENING_CONNECTIONS, PENDING_CONNECTIONS,
 };
 use crate::links::Links;
 
@@ -28,7 +29,7 @@ pub(crate) struct Behaviour {
     pub(crate) links: Links,
     pub(crate) gate: Gate,
     identify: identify::Behaviour,
-    mdns: Toggle<mdns::tokio::Behaviour>,
+    pub(crate) mdns: Toggle<mdns::tokio::Behaviour>,
 }
 
 /// The topic that everyone of a network listens to.
@@ -37,7 +38,11 @@ pub(crate) fn topic(network_tag: &str) -> IdentTopic {
 }
 
 impl Behaviour {
-    pub(crate) fn new(key: &Keypair, config: &Config) -> Result<Self, StartError> {
+    pub(crate) fn new(
+        key: &Keypair,
+        config: &Config,
+        counters: Counters,
+    ) -> Result<Self, StartError> {
         let tag = &config.network_tag;
         let parameters = |error: &dyn std::fmt::Display| StartError::Parameters(error.to_string());
         let links = config.limits.links;
@@ -57,14 +62,15 @@ impl Behaviour {
             .with_hide_listen_addrs(true);
         let mdns = if config.mdns {
             let peer = key.public().to_peer_id();
-            let behaviour = mdns::tokio::Behaviour::new(mdns::Config::default(), peer);
+            let config = mdns::Config { query_interval: MDNS_QUERY_INTERVAL, ..Default::default() };
+            let behaviour = mdns::tokio::Behaviour::new(config, peer);
             Some(behaviour.map_err(StartError::Mdns)?)
         } else {
             None
         };
         Ok(Behaviour {
             limits: connection_limits::Behaviour::new(limits),
-            links: Links::new(protocol, config.limits.connections_per_address),
+            links: Links::new(protocol, config.limits.connections_per_address, counters),
             gate,
             identify: identify::Behaviour::new(identify),
             mdns: Toggle::from(mdns),

@@ -11,8 +11,10 @@ use hundi_transports::link::{LinkId, SendError, check_message};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::config::ReachList;
+use crate::counters::Counters;
 use crate::event::{Acceptance, DialError, Event, MessageId, PublishError, SetReachError};
 use crate::limits::{GOSSIP_BYTES_MAX, REACH_MAX};
+use crate::listed::Listed;
 
 /// What the owner task is asked to do.
 #[derive(Debug)]
@@ -45,18 +47,26 @@ impl Windows {
     }
 }
 
+/// What handles read without asking the owner task.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Shared {
+    pub(crate) windows: Windows,
+    pub(crate) listed: Listed,
+    pub(crate) counters: Counters,
+}
+
 /// Asks the libp2p side to do things. Cheap to clone; the transport stops when [`Handle::stop`] is
 /// called or every handle is gone.
 #[derive(Clone, Debug)]
 pub struct Handle {
     commands: mpsc::Sender<Command>,
-    windows: Windows,
+    shared: Shared,
     peer: String,
 }
 
 impl Handle {
-    pub(crate) fn new(commands: mpsc::Sender<Command>, windows: Windows, peer: String) -> Self {
-        Handle { commands, windows, peer }
+    pub(crate) fn new(commands: mpsc::Sender<Command>, shared: Shared, peer: String) -> Self {
+        Handle { commands, shared, peer }
     }
 
     /// This node's libp2p peer id, fresh at every start; for logs only.
@@ -64,9 +74,40 @@ impl Handle {
         &self.peer
     }
 
+    /// Whether the link is with one of the current [`Handle::set_peers`] addresses: this node dialled
+    /// the address, or the connection comes from its IP address and the peer states its port. A
+    /// stated address alone does not count, nor does the reach list.
+    ///
+    /// The answer is ready before [`Event::LinkUp`], and outlasts [`Event::LinkDown`]. It can change
+    /// without an event: when `set_peers` returns, and when a dial to a listed address finds a peer
+    /// that is already linked from another IP address.
+    pub fn is_listed(&self, link: LinkId) -> bool {
+        self.shared.listed.is_listed(link)
+    }
+
+    /// How often each limit was reached since the start, including zeros. The names are stable; more
+    /// may be added.
+    ///
+    /// | Name | Counts |
+    /// | --- | --- |
+    /// | `links` | links that this node refused as full |
+    /// | `connections` | connections refused: too many pending, open or with one peer |
+    /// | `connections_per_address` | connections refused by their IP address's rate limit |
+    /// | `rated_addresses` | connections refused because the table of those rate limits was full |
+    /// | `inbound_rate` | pauses in reading a link that exceeded its byte or message rate |
+    /// | `gossip_rate` | gossip messages ignored by their link's rate limit |
+    /// | `gossip_pending` | gossip messages not forwarded because too many awaited a verdict |
+    /// | `gossip_queue` | seconds, per peer, in which gossip to a slow peer was dropped |
+    /// | `mdns_addresses` | addresses displaced from the full mDNS table |
+    /// | `listen_addresses` | openings that could not state all of this node's addresses |
+    pub fn limits_reached(&self) -> Vec<(&'static str, u64)> {
+        self.shared.counters.snapshot()
+    }
+
     /// Dials an address once, whoever listens there. The outcome is an event:
     /// [`Event::LinkUp`] or [`Event::DialFailed`]. An address that already has a link gets no
-    /// second one and no event.
+    /// second one and no event. The dial does not wait after an eviction, and the link is never
+    /// closed to make room for another mDNS neighbour.
     ///
     /// # Errors
     /// [`DialError`].
@@ -84,7 +125,7 @@ impl Handle {
     /// `NoLink`, `TooLong`, `Empty`.
     pub async fn send(&self, link: LinkId, bytes: Vec<u8>) -> Result<(), SendError> {
         check_message(&bytes, MESSAGE_BYTES_MAX)?;
-        let window = self.windows.get(link).ok_or(SendError::NoLink)?;
+        let window = self.shared.windows.get(link).ok_or(SendError::NoLink)?;
         window.send(bytes).await.map_err(|_| SendError::NoLink)
     }
 
@@ -94,7 +135,7 @@ impl Handle {
     /// `NoLink`, `TooLong`, `Empty`, `Full`.
     pub fn try_send(&self, link: LinkId, bytes: Vec<u8>) -> Result<(), SendError> {
         check_message(&bytes, MESSAGE_BYTES_MAX)?;
-        let window = self.windows.get(link).ok_or(SendError::NoLink)?;
+        let window = self.shared.windows.get(link).ok_or(SendError::NoLink)?;
         window.try_send(bytes).map_err(|error| match error {
             mpsc::error::TrySendError::Full(_) => SendError::Full,
             mpsc::error::TrySendError::Closed(_) => SendError::NoLink,
@@ -107,7 +148,7 @@ impl Handle {
     /// # Errors
     /// `NoLink`.
     pub async fn writable(&self, link: LinkId) -> Result<(), SendError> {
-        let window = self.windows.get(link).ok_or(SendError::NoLink)?;
+        let window = self.shared.windows.get(link).ok_or(SendError::NoLink)?;
         window.reserve().await.map(drop).map_err(|_| SendError::NoLink)
     }
 

@@ -12,11 +12,13 @@
 mod address;
 mod behaviour;
 mod config;
+mod counters;
 mod event;
 mod gate;
 mod handle;
 pub mod limits;
 mod links;
+mod listed;
 pub mod opening;
 mod owner;
 mod start;

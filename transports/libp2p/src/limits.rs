@@ -119,10 +119,41 @@ pub const REDIAL_MAX: Duration = Duration::from_secs(5);
 /// Addresses on a reach list.
 pub const REACH_MAX: usize = 256;
 
-/// Addresses learnt by mDNS that are kept and dialled. Anyone on the LAN can announce any number.
+/// Addresses learnt by mDNS that are kept and dialled. Anyone on the LAN can announce any number;
+/// beyond this they take turns.
 pub const DISCOVERED_MAX: usize = 256;
+
+/// mDNS neighbours that this node dials at once. With as many inbound links on average, a phone
+/// stays below the 32 that it serves, and a random graph of this degree is connected.
+pub(crate) const NEIGHBOURS_DIALLED_MAX: usize = 12;
+
+/// Shortest time between two rotations, and the shortest life of a rotated link. Each rotation
+/// costs a handshake and a first session.
+pub(crate) const ROTATION_INTERVAL: Duration = Duration::from_secs(60);
+
+/// Mean wait before linking again with a peer after an eviction or a refusal as full. An earlier
+/// link would only evict another.
+pub(crate) const EVICTION_WAIT: Duration = Duration::from_secs(60);
+
+/// A peer that still answers this long after its goodbye was not shutting down.
+pub(crate) const SHUTDOWN_GRACE: Duration = Duration::from_secs(3);
+
+/// Interval at which a listed address is checked for a restart during [`EVICTION_WAIT`]. A probe
+/// costs one Noise handshake and evicts nobody.
+pub(crate) const RESTART_PROBE_INTERVAL: Duration = Duration::from_secs(20);
+
+/// Interval between mDNS queries, which bounds discovery after a network heals. Any answer restarts
+/// the interval, so a crowd sends about as many queries as one node.
+pub(crate) const MDNS_QUERY_INTERVAL: Duration = Duration::from_secs(30);
+
+/// Closed links for which [`crate::Handle::is_listed`] still answers: far more than fit in
+/// [`EVENTS_WINDOW`] and a driver's batch of events.
+pub(crate) const CLOSED_LINKS_REMEMBERED: usize = 1_024;
 
 const _: () = assert!(GOSSIP_BYTES_MAX <= MESSAGE_BYTES_MAX);
 const _: () = assert!(SILENCE_MAX.as_secs() >= 3 * KEEP_ALIVE_INTERVAL.as_secs());
 const _: () = assert!(REDIAL_FIRST.as_millis() < REDIAL_MAX.as_millis());
 const _: () = assert!(CONNECTIONS_PER_PEER >= 2);
+const _: () = assert!(SHUTDOWN_GRACE.as_secs() > 2 * GOODBYE_TIMEOUT.as_secs());
+const _: () = assert!(NEIGHBOURS_DIALLED_MAX < DISCOVERED_MAX);
+const _: () = assert!(CLOSED_LINKS_REMEMBERED > EVENTS_WINDOW);

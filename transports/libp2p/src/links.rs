@@ -15,13 +15,15 @@ use libp2p::core::upgrade::ReadyUpgrade;
 use libp2p::swarm::handler::{ConnectionEvent, ConnectionHandler};
 use libp2p::swarm::{
     ConnectionDenied, ConnectionHandlerEvent, ConnectionId, FromSwarm, NetworkBehaviour, Stream,
-    StreamProtocol, SubstreamProtocol, THandlerInEvent, THandlerOutEvent, ToSwarm,
+    StreamProtocol, StreamUpgradeError, SubstreamProtocol, THandlerInEvent, THandlerOutEvent,
+    ToSwarm,
 };
 use libp2p::{Multiaddr, PeerId};
 use thiserror::Error;
 use tokio::time::Instant;
 
 use crate::address::from_multiaddr;
+use crate::counters::{Counters, Limit};
 use crate::limits::RATED_ADDRESSES_MAX;
 
 /// What the stream protocol reports to the owner.
@@ -53,12 +55,13 @@ pub(crate) struct Links {
     started: Instant,
     buckets: HashMap<IpAddr, Bucket>,
     queue: VecDeque<LinksEvent>,
+    counters: Counters,
 }
 
 impl Links {
-    pub(crate) fn new(protocol: StreamProtocol, rate: Rate) -> Self {
+    pub(crate) fn new(protocol: StreamProtocol, rate: Rate, counters: Counters) -> Self {
         let started = Instant::now();
-        Links { protocol, rate, started, buckets: HashMap::new(), queue: VecDeque::new() }
+        Links { protocol, rate, started, buckets: HashMap::new(), queue: VecDeque::new(), counters }
     }
 
     fn allow(&mut self, ip: IpAddr) -> bool {
@@ -66,11 +69,17 @@ impl Links {
         if !self.buckets.contains_key(&ip) && self.buckets.len() >= RATED_ADDRESSES_MAX {
             self.buckets.retain(|_, bucket| !bucket.is_full(now));
             if self.buckets.len() >= RATED_ADDRESSES_MAX {
+                self.counters.count(Limit::RatedAddresses);
                 return false;
             }
         }
         let rate = self.rate;
-        self.buckets.entry(ip).or_insert_with(|| Bucket::new(rate, now)).try_take(now, 1)
+        let bucket = self.buckets.entry(ip).or_insert_with(|| Bucket::new(rate, now));
+        let is_allowed = bucket.try_take(now, 1);
+        if !is_allowed {
+            self.counters.count(Limit::ConnectionsPerAddress);
+        }
+        is_allowed
     }
 }
 
@@ -209,7 +218,10 @@ impl ConnectionHandler for LinksHandler {
             ConnectionEvent::FullyNegotiatedInbound(negotiated) if !self.dialled => {
                 negotiated.protocol
             }
-            ConnectionEvent::DialUpgradeError(_) => {
+            // Other errors are those of an overloaded peer or a broken connection: worth a redial.
+            ConnectionEvent::DialUpgradeError(failure)
+                if matches!(failure.error, StreamUpgradeError::NegotiationFailed) =>
+            {
                 self.report = Some(HandlerOut::Foreign);
                 return;
             }
@@ -229,16 +241,22 @@ mod tests {
     #[test]
     fn an_address_is_slowed_down_and_others_are_not() {
         let rate = Rate { per_second: 1, burst: 3 };
-        let mut links = Links::new(StreamProtocol::new("/test"), rate);
+        let mut links = Links::new(StreamProtocol::new("/test"), rate, Counters::default());
         let busy: IpAddr = [192, 0, 2, 1].into();
         let passed = (0..100).filter(|_| links.allow(busy)).count();
         assert!((3..10).contains(&passed), "{passed} passed");
+        let refused = ("connections_per_address", 100 - passed as u64);
+        assert!(links.counters.snapshot().contains(&refused));
         assert!(links.allow([192, 0, 2, 2].into()));
     }
 
     #[test]
     fn remembered_addresses_are_bounded() {
-        let mut links = Links::new(StreamProtocol::new("/test"), Rate { per_second: 1, burst: 9 });
+        let mut links = Links::new(
+            StreamProtocol::new("/test"),
+            Rate { per_second: 1, burst: 9 },
+            Counters::default(),
+        );
         for number in 0..u32::try_from(RATED_ADDRESSES_MAX).unwrap() + 50 {
             links.allow(IpAddr::from(number.to_be_bytes()));
         }

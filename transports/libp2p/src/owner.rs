@@ -13,23 +13,27 @@ use futures::StreamExt;
 use hundi_transports::link::{CloseReason, LinkId};
 use hundi_transports::rate::Bucket;
 use libp2p::swarm::dial_opts::DialOpts;
-use libp2p::swarm::{ConnectionId, SwarmEvent};
-use libp2p::{PeerId, Swarm, mdns};
+use libp2p::swarm::{self, ConnectionDenied, ConnectionId, ListenError, SwarmEvent};
+use libp2p::{PeerId, Swarm, connection_limits};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep_until};
 
 use crate::address::{from_multiaddr, is_dialable, to_multiaddr};
 use crate::behaviour::{Behaviour, BehaviourEvent};
 use crate::config::{Config, ReachList};
+use crate::counters::Limit;
 use crate::event::{DialError, Event};
-use crate::handle::{Command, Windows};
-use crate::limits::{EVENTS_WINDOW, GOODBYE_TIMEOUT, Limits, OPENING_TIMEOUT};
+use crate::handle::{Command, Shared};
+use crate::limits::{
+    EVENTS_WINDOW, GOODBYE_TIMEOUT, LISTEN_ADDRESSES_MAX, Limits, OPENING_TIMEOUT,
+};
 use crate::links::LinksEvent;
 use crate::targets::Targets;
 use crate::task::{self, Judgement, Report};
 
 mod gossip;
 mod judge;
+mod neighbours;
 
 use gossip::PendingGossip;
 
@@ -48,9 +52,11 @@ pub(crate) struct Owner {
     reports_sender: mpsc::Sender<Report>,
     events: mpsc::Sender<Event>,
     outbox: VecDeque<Event>,
-    windows: Windows,
+    shared: Shared,
     listening: BTreeSet<SocketAddr>,
     targets: Targets,
+    /// When to look for neighbours that were displaced from the full mDNS table.
+    readmit_at: Option<Instant>,
     /// Connections being made, with the address dialled and whether the driver asked for it.
     dialling: HashMap<ConnectionId, Dial>,
     connections: HashMap<ConnectionId, Connection>,
@@ -112,7 +118,7 @@ impl Owner {
     pub(crate) fn new(
         swarm: Swarm<Behaviour>,
         config: Config,
-        windows: Windows,
+        shared: Shared,
         commands: mpsc::Receiver<Command>,
         events: mpsc::Sender<Event>,
     ) -> Self {
@@ -130,9 +136,10 @@ impl Owner {
             reports_sender,
             events,
             outbox: VecDeque::new(),
-            windows,
+            shared,
             listening: BTreeSet::new(),
             targets,
+            readmit_at: None,
             dialling: HashMap::new(),
             connections: HashMap::new(),
             links: HashMap::new(),
@@ -184,6 +191,7 @@ impl Owner {
     /// When something has to be done although nothing happens.
     fn next_wake(&self) -> Instant {
         let due = self.targets.next_due().map(|due| self.started + due);
+        let due = due.into_iter().chain(self.readmit_at).min();
         let waiting =
             self.connections.values().filter(|connection| connection.phase == Phase::Waiting);
         let opening = waiting.map(|connection| connection.established + OPENING_TIMEOUT).min();
@@ -196,6 +204,8 @@ impl Owner {
 
     fn on_time(&mut self) {
         if self.stopping.is_none() {
+            self.readmit_displaced();
+            self.rotate();
             for address in self.targets.take_due(self.now()) {
                 self.dial(Dial { address, asked: false });
             }
@@ -235,8 +245,8 @@ impl Owner {
         match command {
             Command::Dial { address, reply } => {
                 let allowed = self.targets.is_reachable([address].iter());
-                if allowed && !self.is_linked(address) {
-                    self.dial(Dial { address, asked: true });
+                if allowed {
+                    self.dial_asked(address);
                 }
                 // A driver that does not wait for the answer does not get it.
                 let _ = reply.send(if allowed {
@@ -259,6 +269,7 @@ impl Owner {
                 let _ = reply.send(());
             }
             Command::SetPeers { peers, reply } => {
+                self.shared.listed.set_peers(&peers);
                 self.targets.set_peers(self.now(), peers);
                 self.mark_linked();
                 let _ = reply.send(());
@@ -267,8 +278,12 @@ impl Owner {
         }
     }
 
-    fn is_linked(&self, address: SocketAddr) -> bool {
-        self.links.values().any(|link| link.addresses.contains(&address))
+    /// Dials for the driver, or exempts the existing link from rotation.
+    fn dial_asked(&mut self, address: SocketAddr) {
+        match self.links.values().find(|link| link.addresses.contains(&address)) {
+            Some(link) => link.addresses.iter().for_each(|address| self.targets.pin(*address)),
+            None => self.dial(Dial { address, asked: true }),
+        }
     }
 
     fn set_reach(&mut self, reach: Option<ReachList>) {
@@ -286,9 +301,19 @@ impl Owner {
     /// Tells the targets which of them have a link, after the targets changed.
     fn mark_linked(&mut self) {
         let now = self.now();
-        for address in self.links.values().flat_map(|link| &link.addresses) {
-            self.targets.linked(now, *address);
+        for address in self.links.values().flat_map(|link| self.served_by(link)).collect::<Vec<_>>()
+        {
+            self.targets.linked(now, address);
         }
+    }
+
+    /// The addresses that need no dial while this link is up. Merely stating a listed peer's address
+    /// must not keep this node from dialling it.
+    fn served_by(&self, link: &Link) -> Vec<SocketAddr> {
+        let is_served = |address: &SocketAddr| {
+            !self.targets.is_peer(*address) || self.shared.listed.is_verified(link.link, *address)
+        };
+        link.addresses.iter().copied().filter(is_served).collect()
     }
 
     fn dial(&mut self, dial: Dial) {
@@ -307,7 +332,20 @@ impl Owner {
             Ok(()) => {
                 self.dialling.insert(id, dial);
             }
-            Err(error) => self.dial_failed(dial, &error.to_string()),
+            Err(error) => self.on_dial_error(dial, &error),
+        }
+    }
+
+    fn on_dial_error(&mut self, dial: Dial, error: &swarm::DialError) {
+        if let swarm::DialError::Denied { cause } = error {
+            self.count_denial(cause);
+        }
+        self.dial_failed(dial, &error.to_string());
+    }
+
+    fn count_denial(&self, cause: &ConnectionDenied) {
+        if cause.downcast_ref::<connection_limits::Exceeded>().is_some() {
+            self.shared.counters.count(Limit::Connections);
         }
     }
 
@@ -340,6 +378,13 @@ impl Owner {
                     self.swarm.close_connection(connection_id);
                     return;
                 };
+                if let Some(Dial { address, asked: false }) = dial
+                    && self.targets.defer(self.now(), address, peer_id)
+                {
+                    // The peer has not restarted. Without an opening message it evicts nobody.
+                    self.swarm.close_connection(connection_id);
+                    return;
+                }
                 let established = Instant::now();
                 let (peer, phase, closed) = (peer_id, Phase::Waiting, false);
                 let connection = Connection { peer, remote, dial, established, phase, closed };
@@ -347,8 +392,13 @@ impl Owner {
             }
             SwarmEvent::OutgoingConnectionError { connection_id, error, .. } => {
                 if let Some(dial) = self.dialling.remove(&connection_id) {
-                    self.dial_failed(dial, &error.to_string());
+                    self.on_dial_error(dial, &error);
                 }
+            }
+            SwarmEvent::IncomingConnectionError {
+                error: ListenError::Denied { cause }, ..
+            } => {
+                self.count_denial(&cause);
             }
             SwarmEvent::ConnectionClosed { connection_id, .. } => {
                 self.give_up(connection_id, "closed during the handshake");
@@ -394,6 +444,7 @@ impl Owner {
                     nonce,
                     listening: self.stated_addresses(),
                     limits: self.limits,
+                    counters: self.shared.counters.clone(),
                     reports: self.reports_sender.clone(),
                     events: self.events.clone(),
                 };
@@ -413,30 +464,11 @@ impl Owner {
 
     /// What this node says about where it listens: what others can dial.
     fn stated_addresses(&self) -> Vec<SocketAddr> {
-        self.listening.iter().copied().filter(|address| is_dialable(*address)).collect()
-    }
-
-    fn on_mdns(&mut self, event: mdns::Event) {
-        let now = self.now();
-        match event {
-            mdns::Event::Discovered(found) => {
-                for (peer, address) in found {
-                    let address = from_multiaddr(&address).filter(|address| is_dialable(*address));
-                    if let Some(address) = address.filter(|it| !self.listening.contains(it)) {
-                        self.targets.discovered(now, address, peer);
-                    }
-                }
-                self.mark_linked();
-            }
-            mdns::Event::Expired(gone) => {
-                for (peer, address) in gone {
-                    if let Some(address) = from_multiaddr(&address) {
-                        self.targets.expired(now, address, &peer);
-                    }
-                }
-                self.mark_linked();
-            }
+        let stated: Vec<_> = self.listening.iter().copied().filter(|it| is_dialable(*it)).collect();
+        if stated.len() > LISTEN_ADDRESSES_MAX {
+            self.shared.counters.count(Limit::ListenAddresses);
         }
+        stated
     }
 
     fn on_report(&mut self, report: Report) {

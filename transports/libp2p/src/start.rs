@@ -11,7 +11,7 @@ use tokio::sync::mpsc;
 use crate::address::to_multiaddr;
 use crate::behaviour::Behaviour;
 use crate::config::{Config, StartError, check_network_tag};
-use crate::handle::{Events, Handle, Windows};
+use crate::handle::{Events, Handle, Shared};
 use crate::limits::{COMMANDS_WINDOW, EVENTS_WINDOW, REACH_MAX};
 use crate::owner::Owner;
 
@@ -29,7 +29,8 @@ pub async fn start(config: Config) -> Result<(Handle, Events), StartError> {
     }
     config.listen.iter().try_for_each(|address| is_free(*address))?;
     let key = Keypair::generate_ed25519();
-    let behaviour = Behaviour::new(&key, &config)?;
+    let shared = Shared::default();
+    let behaviour = Behaviour::new(&key, &config, shared.counters.clone())?;
     let mut swarm = SwarmBuilder::with_existing_identity(key)
         .with_tokio()
         .with_tcp(tcp::Config::default().nodelay(true), noise::Config::new, yamux::Config::default)
@@ -42,11 +43,10 @@ pub async fn start(config: Config) -> Result<(Handle, Events), StartError> {
         listening
             .map_err(|error| StartError::Listen { address: *address, reason: error.to_string() })?;
     }
-    let windows = Windows::default();
     let (commands, commands_receiver) = mpsc::channel(COMMANDS_WINDOW);
     let (events, events_receiver) = mpsc::channel(EVENTS_WINDOW);
-    let handle = Handle::new(commands, windows.clone(), swarm.local_peer_id().to_string());
-    let owner = Owner::new(swarm, config, windows, commands_receiver, events);
+    let handle = Handle::new(commands, shared.clone(), swarm.local_peer_id().to_string());
+    let owner = Owner::new(swarm, config, shared, commands_receiver, events);
     tokio::spawn(owner.run());
     Ok((handle, Events(events_receiver)))
 }

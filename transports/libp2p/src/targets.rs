@@ -1,26 +1,35 @@
-//! Dial scheduling. Addresses from the reach list or mDNS are retried with jittered backoff. The
-//! caller supplies time and jitter, so this module does no IO.
+//! Dial scheduling. The caller supplies time and jitter, so this module does no IO.
+//!
+//! *Listed* addresses (peers and the reach list) are always dialled. *Neighbours*, found by mDNS,
+//! take turns in a few slots. Both are retried with jittered backoff.
+//!
+//! An eviction and a shutdown send the same goodbye, so the wait after an eviction applies to the
+//! peer id, which a restart changes. A neighbour announces its new id; a listed address is probed.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use libp2p::PeerId;
 
-use crate::limits::{DISCOVERED_MAX, LINK_LASTS, REDIAL_FIRST, REDIAL_MAX};
+use crate::limits::{
+    DISCOVERED_MAX, EVICTION_WAIT, LINK_LASTS, NEIGHBOURS_DIALLED_MAX, REDIAL_FIRST, REDIAL_MAX,
+    RESTART_PROBE_INTERVAL, ROTATION_INTERVAL, SHUTDOWN_GRACE,
+};
 
-/// Names under which one address is remembered.
+/// Peer ids under which one address is remembered.
 const PEERS_AT_ONE_ADDRESS: usize = 8;
 
 /// The addresses that this node keeps in contact with.
 #[derive(Debug, Default)]
 pub(crate) struct Targets {
     targets: BTreeMap<SocketAddr, Target>,
-    /// Who has announced each.
-    discovered: BTreeMap<SocketAddr, BTreeSet<PeerId>>,
-    listed: Option<BTreeSet<SocketAddr>>,
-    /// Those to be in contact with whatever else holds.
+    /// The peer ids that announced each address, oldest first.
+    discovered: BTreeMap<SocketAddr, VecDeque<PeerId>>,
+    reach: Option<BTreeSet<SocketAddr>>,
+    /// Addresses that are dialled with or without a reach list.
     peers: BTreeSet<SocketAddr>,
+    rotated_at: Duration,
 }
 
 #[derive(Debug)]
@@ -28,6 +37,12 @@ struct Target {
     state: State,
     /// The wait after the next failure.
     wait: Duration,
+    is_listed: bool,
+    /// When it was last dialled or linked. The neighbour that has waited longest goes first.
+    last_turn: Option<Duration>,
+    /// Random tie-break, so that a crowd does not pick the same neighbours.
+    rank: u16,
+    eviction: Option<Eviction>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,47 +51,108 @@ enum State {
     Due(Duration),
     /// A connection is being made or opened.
     Dialling,
-    /// A link is there, since then.
-    Linked(Duration),
+    /// A link is up. `is_scheduled` if it came from [`Targets::take_due`].
+    Linked { since: Duration, is_scheduled: bool },
+}
+
+/// A period without new links to one peer id.
+#[derive(Clone, Copy, Debug)]
+struct Eviction {
+    peer: PeerId,
+    since: Duration,
+    until: Duration,
 }
 
 impl Targets {
     /// Whether a link may stay or be made: there is no list, or one of the addresses is on it.
     pub(crate) fn is_reachable<'a>(&self, mut any: impl Iterator<Item = &'a SocketAddr>) -> bool {
-        let Some(listed) = &self.listed else { return true };
-        any.any(|address| listed.contains(address) || self.peers.contains(address))
+        let Some(reach) = &self.reach else { return true };
+        any.any(|address| reach.contains(address) || self.peers.contains(address))
+    }
+
+    /// Whether the address was given to [`Targets::set_peers`].
+    pub(crate) fn is_peer(&self, address: SocketAddr) -> bool {
+        self.peers.contains(&address)
     }
 
     /// Takes a new reach list; what is new on it is due at once.
-    pub(crate) fn set_list(&mut self, now: Duration, listed: Option<BTreeSet<SocketAddr>>) {
-        self.listed = listed;
+    pub(crate) fn set_list(&mut self, now: Duration, reach: Option<BTreeSet<SocketAddr>>) {
+        if self.reach.is_none() && reach.is_some() {
+            self.targets.retain(|_, target| target.is_listed);
+        }
+        self.reach = reach;
         self.keep_wanted(now);
     }
 
-    /// Takes the nodes to be in contact with besides all others.
+    /// Takes the nodes to be in contact with besides all others; new ones are due at once.
     pub(crate) fn set_peers(&mut self, now: Duration, peers: BTreeSet<SocketAddr>) {
+        for address in peers.difference(&self.peers) {
+            self.targets.remove(address);
+        }
         self.peers = peers;
         self.keep_wanted(now);
     }
 
-    /// An address was announced on the LAN.
-    pub(crate) fn discovered(&mut self, now: Duration, address: SocketAddr, by: PeerId) {
-        let known = self.discovered.len();
-        let announced = self.discovered.get_mut(&address);
-        match announced {
-            Some(peers) if peers.len() < PEERS_AT_ONE_ADDRESS => drop(peers.insert(by)),
-            None if known < DISCOVERED_MAX => {
-                self.discovered.insert(address, BTreeSet::from([by]));
-            }
-            _ => {}
+    /// An address was announced on the LAN. Returns whether it displaced another from a full table.
+    pub(crate) fn discovered(
+        &mut self,
+        now: Duration,
+        address: SocketAddr,
+        by: PeerId,
+        jitter: u16,
+    ) -> bool {
+        let displaces = self.room() == 0 && !self.discovered.contains_key(&address);
+        if displaces {
+            self.displace();
         }
+        let announced = self.discovered.entry(address).or_default();
+        if announced.contains(&by) {
+            return false;
+        }
+        if announced.len() == PEERS_AT_ONE_ADDRESS {
+            announced.pop_front();
+        }
+        announced.push_back(by);
         self.keep_wanted(now);
+        if let Some(target) = self.targets.get_mut(&address) {
+            target.rank = jitter;
+            target.eviction.take_if(|eviction| eviction.peer != by);
+            if matches!(target.state, State::Due(_)) && target.eviction.is_none() {
+                // Answers to one query arrive together: the fastest must not get every slot.
+                target.state = State::Due(now + fraction(REDIAL_FIRST, jitter));
+                target.wait = REDIAL_FIRST;
+            }
+        }
+        displaces
     }
 
-    /// What somebody announced has expired. Whoever was started again has another name and the same address, which lives on.
+    /// Free places in the table of announced addresses.
+    pub(crate) fn room(&self) -> usize {
+        DISCOVERED_MAX.saturating_sub(self.discovered.len())
+    }
+
+    /// The peer ids in the table of announced addresses.
+    pub(crate) fn announcers(&self) -> BTreeSet<PeerId> {
+        self.discovered.values().flatten().copied().collect()
+    }
+
+    /// Drops the announced address whose next turn is furthest away, preferably one without a link.
+    fn displace(&mut self) {
+        let furthest = self.discovered.keys().copied().max_by_key(|address| {
+            self.targets.get(address).map(|target| {
+                let is_idle = matches!(target.state, State::Due(_));
+                (is_idle, !target.state.takes_slot(), target.last_turn, target.rank)
+            })
+        });
+        if let Some(address) = furthest {
+            self.discovered.remove(&address);
+        }
+    }
+
+    /// An announcement expired. The address stays if a restarted node announced it under a new id.
     pub(crate) fn expired(&mut self, now: Duration, address: SocketAddr, by: &PeerId) {
         if let Some(peers) = self.discovered.get_mut(&address) {
-            peers.remove(by);
+            peers.retain(|peer| peer != by);
             if peers.is_empty() {
                 self.forget(now, address);
             }
@@ -91,187 +167,199 @@ impl Targets {
 
     fn keep_wanted(&mut self, now: Duration) {
         let mut wanted = self.peers.clone();
-        match &self.listed {
-            Some(listed) => wanted.extend(listed),
+        match &self.reach {
+            Some(reach) => wanted.extend(reach),
             None => wanted.extend(self.discovered.keys()),
         }
         self.targets.retain(|address, _| wanted.contains(address));
         for address in wanted {
-            let fresh = Target { state: State::Due(now), wait: REDIAL_FIRST };
-            self.targets.entry(address).or_insert(fresh);
+            let target = self.targets.entry(address).or_insert_with(|| Target::new(now));
+            target.is_listed = self.reach.is_some() || self.peers.contains(&address);
         }
+    }
+
+    fn neighbours(&self) -> impl Iterator<Item = (&SocketAddr, &Target)> {
+        self.targets.iter().filter(|(_, target)| !target.is_listed)
+    }
+
+    fn free_slots(&self) -> usize {
+        let taken = self.neighbours().filter(|(_, target)| target.state.takes_slot()).count();
+        NEIGHBOURS_DIALLED_MAX.saturating_sub(taken)
     }
 
     /// The addresses to dial now; each counts as being dialled from here on.
     #[must_use]
     pub(crate) fn take_due(&mut self, now: Duration) -> Vec<SocketAddr> {
+        let free_slots = self.free_slots();
+        let (listed, mut neighbours): (Vec<_>, Vec<_>) = (self.targets.iter_mut())
+            .filter(|(_, target)| target.is_listed || free_slots > 0)
+            .filter(|(_, target)| target.state.due().is_some_and(|due| due <= now))
+            .partition(|(_, target)| target.is_listed);
+        neighbours.sort_by_key(|(_, target)| (target.last_turn, target.rank));
+        neighbours.truncate(free_slots);
         let mut due = Vec::new();
-        for (address, target) in &mut self.targets {
-            if matches!(target.state, State::Due(at) if at <= now) {
-                target.state = State::Dialling;
-                due.push(*address);
-            }
+        for (address, target) in listed.into_iter().chain(neighbours) {
+            target.state = State::Dialling;
+            target.last_turn = Some(now);
+            due.push(*address);
         }
         due
     }
 
-    /// When the next address is due.
+    /// The neighbour whose link should close now, to free its slot for one that is waiting.
+    #[must_use]
+    pub(crate) fn take_rotation(&mut self, now: Duration) -> Option<SocketAddr> {
+        let (_, address) = self.next_rotation().filter(|(at, _)| *at <= now)?;
+        self.rotated_at = now;
+        Some(address)
+    }
+
+    /// When the oldest link gives way, if links fill every slot and a neighbour has none.
+    fn next_rotation(&self) -> Option<(Duration, SocketAddr)> {
+        let links = || {
+            self.neighbours().filter_map(|(address, target)| match target.state {
+                State::Linked { since, is_scheduled: true } => Some((since, *address)),
+                _ => None,
+            })
+        };
+        if links().count() < NEIGHBOURS_DIALLED_MAX {
+            return None;
+        }
+        let waiting = self.neighbours().filter_map(|(_, target)| target.state.due()).min()?;
+        let (since, oldest) = links().min()?;
+        Some((waiting.max(since.max(self.rotated_at) + ROTATION_INTERVAL), oldest))
+    }
+
+    /// When the next dial or rotation is due.
     pub(crate) fn next_due(&self) -> Option<Duration> {
-        let due = self.targets.values().filter_map(|target| match target.state {
-            State::Due(at) => Some(at),
-            State::Dialling | State::Linked(_) => None,
-        });
-        due.min()
+        let has_slot = self.free_slots() > 0;
+        let dialable = self.targets.values().filter(|target| target.is_listed || has_slot);
+        let rotation = self.next_rotation().map(|(at, _)| at);
+        dialable.filter_map(|target| target.state.due()).chain(rotation).min()
     }
 
     /// Dialling brought no link: wait, longer each time. `jitter` spreads the wait over its upper
     /// half, so that two ends do not keep meeting in the middle.
     pub(crate) fn failed(&mut self, now: Duration, address: SocketAddr, jitter: u16) {
-        let Some(target) = self.targets.get_mut(&address) else {
-            return;
-        };
-        if target.state == State::Dialling {
-            target.state = State::Due(now + jittered(target.wait, jitter));
-            target.wait = (target.wait * 2).min(REDIAL_MAX);
+        let target = self.targets.get_mut(&address);
+        if let Some(target) = target.filter(|target| target.state == State::Dialling) {
+            target.back_off(now, jitter);
         }
     }
 
-    /// A link with this address is there.
+    /// A dial from [`Targets::take_due`] became a link, which keeps the slot.
+    pub(crate) fn dial_succeeded(&mut self, now: Duration, address: SocketAddr) {
+        let target = self.targets.get_mut(&address);
+        if let Some(target) = target.filter(|target| target.state == State::Dialling) {
+            target.link(now, true);
+        }
+    }
+
+    /// A link with this address is up, however it was made.
     pub(crate) fn linked(&mut self, now: Duration, address: SocketAddr) {
         let target = self.targets.get_mut(&address);
-        if let Some(target) = target.filter(|target| !matches!(target.state, State::Linked(_))) {
-            target.state = State::Linked(now);
+        if let Some(target) = target.filter(|it| !matches!(it.state, State::Linked { .. })) {
+            target.link(now, false);
+        }
+    }
+
+    /// The driver asked for the link with this address: it leaves its slot and is never rotated.
+    pub(crate) fn pin(&mut self, address: SocketAddr) {
+        let state = self.targets.get_mut(&address).map(|target| &mut target.state);
+        if let Some(State::Linked { is_scheduled, .. }) = state {
+            *is_scheduled = false;
         }
     }
 
     /// The link with this address is gone: dial again after the shortest wait, if it was of any use.
     pub(crate) fn lost(&mut self, now: Duration, address: SocketAddr, jitter: u16) {
         if let Some(target) = self.targets.get_mut(&address) {
-            if matches!(target.state, State::Linked(since) if now.saturating_sub(since) >= LINK_LASTS)
+            if let State::Linked { since, .. } = target.state
+                && now.saturating_sub(since) >= LINK_LASTS
             {
                 target.wait = REDIAL_FIRST;
             }
-            target.state = State::Due(now + jittered(target.wait, jitter));
-            target.wait = (target.wait * 2).min(REDIAL_MAX);
+            target.last_turn = Some(now);
+            target.back_off(now, jitter);
         }
+    }
+
+    /// Follows [`Targets::lost`] or [`Targets::failed`] if either end closed the link deliberately
+    /// or was full: make no link with `peer` for about [`EVICTION_WAIT`].
+    pub(crate) fn evicted(
+        &mut self,
+        now: Duration,
+        address: SocketAddr,
+        peer: PeerId,
+        jitter: u16,
+    ) {
+        let target = self.targets.get_mut(&address);
+        let Some(target) = target.filter(|target| target.state.due().is_some()) else {
+            return;
+        };
+        let until = now + EVICTION_WAIT * 3 / 4 + fraction(EVICTION_WAIT / 2, jitter);
+        target.eviction = Some(Eviction { peer, since: now, until });
+        let announcer = self.discovered.get(&address).and_then(VecDeque::back);
+        if !target.is_listed && announcer == Some(&peer) {
+            // No probes are needed: mDNS reports a restart.
+            target.state = State::Due(until);
+        }
+    }
+
+    /// A dial from [`Targets::take_due`] reached `peer`. Returns true, and schedules the next dial,
+    /// if the wait after an eviction still applies to it. The caller then hangs up.
+    #[must_use]
+    pub(crate) fn defer(&mut self, now: Duration, address: SocketAddr, peer: PeerId) -> bool {
+        let Some(target) = self.targets.get_mut(&address) else {
+            return false;
+        };
+        let Some(eviction) = target.eviction.filter(|it| it.peer == peer && now < it.until) else {
+            return false;
+        };
+        let stopped_by = eviction.since + SHUTDOWN_GRACE;
+        let probe = if now < stopped_by { stopped_by } else { now + RESTART_PROBE_INTERVAL };
+        target.state = State::Due(probe.min(eviction.until));
+        true
+    }
+}
+
+impl Target {
+    fn new(now: Duration) -> Self {
+        let (state, wait) = (State::Due(now), REDIAL_FIRST);
+        Target { state, wait, is_listed: false, last_turn: None, rank: 0, eviction: None }
+    }
+
+    fn link(&mut self, now: Duration, is_scheduled: bool) {
+        self.state = State::Linked { since: now, is_scheduled };
+        self.eviction = None;
+    }
+
+    fn back_off(&mut self, now: Duration, jitter: u16) {
+        self.state = State::Due(now + jittered(self.wait, jitter));
+        self.wait = (self.wait * 2).min(REDIAL_MAX);
+    }
+}
+
+impl State {
+    fn due(self) -> Option<Duration> {
+        match self {
+            State::Due(at) => Some(at),
+            State::Dialling | State::Linked { .. } => None,
+        }
+    }
+
+    fn takes_slot(self) -> bool {
+        matches!(self, State::Dialling | State::Linked { is_scheduled: true, .. })
     }
 }
 
 fn jittered(wait: Duration, jitter: u16) -> Duration {
-    let half = wait / 2;
-    half + half * u32::from(jitter) / u32::from(u16::MAX)
+    wait / 2 + fraction(wait / 2, jitter)
+}
+
+fn fraction(span: Duration, jitter: u16) -> Duration {
+    span * u32::from(jitter) / u32::from(u16::MAX)
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn address(port: u16) -> SocketAddr {
-        SocketAddr::from(([127, 0, 0, 1], port))
-    }
-
-    fn list(ports: &[u16]) -> Option<BTreeSet<SocketAddr>> {
-        Some(ports.iter().copied().map(address).collect())
-    }
-
-    #[test]
-    fn waits_grow_to_the_longest_and_never_hurry() {
-        let mut targets = Targets::default();
-        let mut now = Duration::ZERO;
-        targets.set_list(now, list(&[1]));
-        let mut waits = Vec::new();
-        for _ in 0..10 {
-            assert_eq!(targets.take_due(now), [address(1)]);
-            assert_eq!(targets.take_due(now), [], "not twice");
-            assert_eq!(targets.next_due(), None);
-            targets.failed(now, address(1), 0);
-            let due = targets.next_due().unwrap();
-            waits.push(due - now);
-            now = due;
-        }
-        assert_eq!(waits[0], REDIAL_FIRST / 2);
-        assert_eq!(*waits.last().unwrap(), REDIAL_MAX / 2);
-        assert!(waits.is_sorted());
-        assert_eq!(jittered(REDIAL_MAX, u16::MAX), REDIAL_MAX);
-    }
-
-    #[test]
-    fn a_link_stops_dialling_and_its_end_starts_it_again() {
-        let mut targets = Targets::default();
-        targets.set_list(Duration::ZERO, list(&[1]));
-        assert_eq!(targets.take_due(Duration::ZERO), [address(1)]);
-        targets.linked(Duration::ZERO, address(1));
-        targets.failed(Duration::ZERO, address(1), 0);
-        assert_eq!(targets.next_due(), None, "a late failure of a second dial changes nothing");
-        targets.lost(Duration::from_secs(9), address(1), u16::MAX);
-        assert_eq!(targets.next_due(), Some(Duration::from_secs(9) + REDIAL_FIRST));
-    }
-
-    #[test]
-    fn a_link_that_ends_at_once_is_dialled_less_and_less_often() {
-        let (mut targets, mut now) = (Targets::default(), Duration::ZERO);
-        targets.set_list(now, list(&[1]));
-        let mut waits = Vec::new();
-        for _ in 0..8 {
-            assert_eq!(targets.take_due(now), [address(1)]);
-            targets.linked(now, address(1));
-            targets.lost(now, address(1), u16::MAX);
-            let due = targets.next_due().unwrap();
-            waits.push(due - now);
-            now = due;
-        }
-        assert!(waits.is_sorted());
-        assert_eq!((waits[0], waits[7]), (REDIAL_FIRST, REDIAL_MAX));
-    }
-
-    #[test]
-    fn an_address_lives_as_long_as_anybody_announces_it() {
-        let (mut targets, now) = (Targets::default(), Duration::ZERO);
-        let [before, after] = [PeerId::random(), PeerId::random()];
-        // Started again at the same address, under another name.
-        targets.discovered(now, address(7), before);
-        targets.discovered(now, address(7), after);
-        targets.expired(now, address(7), &before);
-        assert_eq!(targets.take_due(now), [address(7)]);
-        targets.expired(now, address(7), &after);
-        targets.failed(now, address(7), 0);
-        assert_eq!(targets.next_due(), None);
-    }
-
-    #[test]
-    fn the_list_decides_who_is_reachable_and_hides_what_was_discovered() {
-        let mut targets = Targets::default();
-        let peer = PeerId::random();
-        targets.discovered(Duration::ZERO, address(7), peer);
-        assert!(targets.is_reachable([].iter()));
-        targets.set_list(Duration::ZERO, list(&[1, 2]));
-        assert_eq!(targets.take_due(Duration::ZERO), [address(1), address(2)]);
-        assert!(targets.is_reachable([address(9), address(2)].iter()));
-        assert!(!targets.is_reachable([address(7)].iter()));
-        assert!(!targets.is_reachable([].iter()));
-        targets.set_list(Duration::ZERO, None);
-        assert_eq!(targets.take_due(Duration::ZERO), [address(7)]);
-        targets.expired(Duration::ZERO, address(7), &peer);
-        assert_eq!(targets.next_due(), None);
-    }
-
-    #[test]
-    fn peers_are_dialled_and_exclude_nobody() {
-        let mut targets = Targets::default();
-        targets.set_peers(Duration::ZERO, list(&[3]).unwrap());
-        assert!(targets.is_reachable([address(9)].iter()));
-        assert_eq!(targets.take_due(Duration::ZERO), [address(3)]);
-        targets.set_list(Duration::ZERO, list(&[1]));
-        assert!(targets.is_reachable([address(3)].iter()));
-        assert!(!targets.is_reachable([address(9)].iter()));
-    }
-
-    #[test]
-    fn what_is_announced_is_bounded() {
-        let mut targets = Targets::default();
-        for port in 1..=u16::try_from(DISCOVERED_MAX).unwrap() + 9 {
-            targets.discovered(Duration::ZERO, address(port), PeerId::random());
-        }
-        assert_eq!(targets.take_due(Duration::ZERO).len(), DISCOVERED_MAX);
-    }
-}
+mod tests;

@@ -18,6 +18,7 @@ use libp2p::swarm::ConnectionId;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep, timeout};
 
+use crate::counters::{Counters, Limit};
 use crate::event::Event;
 use crate::limits::{GOODBYE_TIMEOUT, KEEP_ALIVE_INTERVAL, Limits, OPENING_TIMEOUT, SILENCE_MAX};
 use crate::opening::{self, Admission, Binding, OPENING_BYTES_MAX, OpeningMessage};
@@ -78,6 +79,7 @@ pub(crate) struct Context {
     pub(crate) nonce: [u8; 32],
     pub(crate) listening: Vec<SocketAddr>,
     pub(crate) limits: Limits,
+    pub(crate) counters: Counters,
     pub(crate) reports: mpsc::Sender<Report>,
     pub(crate) events: mpsc::Sender<Event>,
 }
@@ -272,6 +274,7 @@ async fn read_link<S: AsyncRead + AsyncWrite>(
             Err(_) => return CloseReason::Misbehaved,
         }
         if !wait.is_zero() {
+            context.counters.count(Limit::InboundRate);
             sleep(wait).await;
         }
     }

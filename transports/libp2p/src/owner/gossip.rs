@@ -9,6 +9,7 @@ use libp2p::PeerId;
 use libp2p::gossipsub::{self, MessageAcceptance};
 
 use crate::behaviour::topic;
+use crate::counters::Limit;
 use crate::event::{Acceptance, Event, MessageId, PublishError};
 use crate::limits::GOSSIP_PENDING_MAX;
 
@@ -56,6 +57,9 @@ impl Owner {
     }
 
     pub(super) fn on_gossip(&mut self, event: gossipsub::Event) {
+        if matches!(event, gossipsub::Event::SlowPeer { .. }) {
+            self.shared.counters.count(Limit::GossipQueue);
+        }
         let gossipsub::Event::Message { propagation_source: source, message, .. } = event else {
             return;
         };
@@ -70,10 +74,12 @@ impl Owner {
         let (link, allowed) = (link.link, link.gossip.try_take(now, 1));
         if !allowed {
             tracing::debug!(%link, "gossip above the rate limit ignored");
+            self.shared.counters.count(Limit::GossipRate);
             self.report(id, source, MessageAcceptance::Ignore);
             return;
         }
         if let Some((oldest, source)) = self.gossip.insert(id, source) {
+            self.shared.counters.count(Limit::GossipPending);
             self.report(oldest, source, MessageAcceptance::Ignore);
         }
         let (link, bytes) = (Some(link), message.data);

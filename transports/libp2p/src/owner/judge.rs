@@ -12,11 +12,12 @@ use libp2p::PeerId;
 use libp2p::swarm::ConnectionId;
 use tokio::sync::{mpsc, watch};
 
-use crate::limits::{GOSSIP_REJECTS, SEND_WINDOW_MESSAGES};
+use crate::counters::Limit;
+use crate::limits::{GOSSIP_REJECTS, OPENING_TIMEOUT, ROTATION_INTERVAL, SEND_WINDOW_MESSAGES};
 use crate::opening::Admission;
 use crate::task::{AdmittedLink, Judgement, Outcome};
 
-use super::{Link, Owner, PendingAdmission, Phase, jitter, order};
+use super::{Dial, Link, Owner, PendingAdmission, Phase, jitter, order};
 
 impl Owner {
     /// Decides whether a stream becomes the link with its peer.
@@ -26,9 +27,9 @@ impl Owner {
             // The connection is gone; its task sees that from the answer that never comes.
             return;
         };
-        let peer = connection.peer;
+        let (peer, remote, dial) = (connection.peer, connection.remote, connection.dial);
         let stated = waiting.listening.iter().copied();
-        let dialled = connection.dial.map(|dial| dial.address);
+        let dialled = dial.map(|dial| dial.address);
         let addresses: BTreeSet<SocketAddr> = stated.chain(dialled).collect();
         let refusal = if !self.targets.is_reachable(addresses.iter()) {
             Some(Admission::NotReachable)
@@ -41,14 +42,27 @@ impl Owner {
                 return;
             }
             Some(Admission::Duplicate)
-        } else if self.links.len() >= self.limits.links as usize || self.stopping.is_some() {
+        } else if self.stopping.is_some() {
+            Some(Admission::Full)
+        } else if self.links.len() >= self.limits.links as usize {
+            self.shared.counters.count(Limit::Links);
             Some(Admission::Full)
         } else {
             None
         };
         let judgement = match refusal {
             Some(admission) => Judgement::Refuse(admission),
-            None => Judgement::Admit(self.admit(peer, waiting.connection, addresses)),
+            None => {
+                let admitted = self.admit(peer, waiting.connection, addresses);
+                let ports = waiting.listening.iter().map(SocketAddr::port);
+                let observed = ports.map(|port| SocketAddr::new(remote.ip(), port));
+                self.shared.listed.verify(admitted.link, observed.chain(dialled));
+                if let Some(Dial { address, asked: false }) = dial {
+                    self.targets.dial_succeeded(self.now(), address);
+                }
+                self.mark_linked();
+                Judgement::Admit(admitted)
+            }
         };
         // If the task is gone, its report of the end is on the way.
         let _ = waiting.reply.send(judgement);
@@ -64,11 +78,8 @@ impl Owner {
         self.next_link += 1;
         let (sender, window) = mpsc::channel(SEND_WINDOW_MESSAGES);
         let (orders_sender, orders) = watch::channel(None);
-        self.windows.insert(link, sender);
+        self.shared.windows.insert(link, sender);
         let now = self.now();
-        for address in &addresses {
-            self.targets.linked(now, *address);
-        }
         let gossip = Bucket::new(self.limits.gossip_per_link, now);
         let rejects = Bucket::new(GOSSIP_REJECTS, now);
         let (orders_kept, up) = (orders_sender, false);
@@ -79,7 +90,7 @@ impl Owner {
 
     pub(super) fn on_ended(&mut self, id: ConnectionId, outcome: Outcome) {
         self.swarm.close_connection(id);
-        let was_link = self.forget_link(id);
+        let was_link = self.forget_link(id, outcome);
         let Some(connection) = self.connections.get_mut(&id) else {
             return;
         };
@@ -94,6 +105,10 @@ impl Owner {
                 match self.links.get_mut(&peer) {
                     Some(link) => {
                         link.addresses.insert(dial.address);
+                        self.shared.listed.verify(link.link, [dial.address]);
+                        if dial.asked {
+                            link.addresses.iter().for_each(|address| self.targets.pin(*address));
+                        }
                         self.targets.linked(self.now(), dial.address);
                     }
                     None => self.targets.failed(self.now(), dial.address, jitter()),
@@ -106,6 +121,9 @@ impl Owner {
                     Admission::Accept | Admission::Duplicate => "refused",
                 };
                 self.dial_failed(dial, reason);
+                if admission == Admission::Full {
+                    self.targets.evicted(self.now(), dial.address, peer, jitter());
+                }
             }
             (Outcome::Failed, Some(dial)) => self.dial_failed(dial, "the handshake failed"),
         }
@@ -115,17 +133,32 @@ impl Owner {
     }
 
     /// Forgets the link of a connection, if it has one.
-    fn forget_link(&mut self, id: ConnectionId) -> bool {
+    fn forget_link(&mut self, id: ConnectionId, outcome: Outcome) -> bool {
         let found = self.links.iter().find(|(_, link)| link.connection == id);
         let Some(peer) = found.map(|(peer, _)| *peer) else {
             return false;
         };
         if let Some(link) = self.links.remove(&peer) {
-            self.windows.remove(link.link);
-            let now = self.now();
-            for address in link.addresses {
+            let is_eviction = matches!(
+                outcome,
+                Outcome::WasLink(CloseReason::ClosedHere | CloseReason::ClosedThere)
+                    | Outcome::Refused(Admission::Full)
+            );
+            // A listed peer may have dialled this node as a mere neighbour, and rotated it out.
+            let may_be_rotation = outcome == Outcome::WasLink(CloseReason::ClosedThere)
+                && self.connections.get(&id).is_some_and(|connection| {
+                    connection.dial.is_none()
+                        && connection.established.elapsed() >= ROTATION_INTERVAL - OPENING_TIMEOUT
+                });
+            let (now, spread) = (self.now(), jitter());
+            for address in self.served_by(&link) {
                 self.targets.lost(now, address, jitter());
+                if is_eviction && !(may_be_rotation && self.targets.is_peer(address)) {
+                    self.targets.evicted(now, address, peer, spread);
+                }
             }
+            self.shared.windows.remove(link.link);
+            self.shared.listed.close(link.link, link.up);
         }
         true
     }

@@ -42,6 +42,7 @@ fn rig(decides: bool, limits: Limits) -> Rig {
         nonce: [1; 32],
         listening: vec![],
         limits,
+        counters: Counters::default(),
         reports,
         events: events_sender,
     };

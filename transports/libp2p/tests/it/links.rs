@@ -221,6 +221,7 @@ async fn links_are_limited() {
         _ => None,
     };
     assert_eq!(third.find("dial failed", pick).await, "link limit reached");
+    assert!(hub.handle.limits_reached().contains(&("links", 1)));
     let first = hub.handle.clone();
     let gone = spokes.swap_remove(0);
     gone.stop().await;

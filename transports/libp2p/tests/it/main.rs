@@ -6,6 +6,8 @@ mod conformance;
 mod gossip;
 mod kit;
 mod links;
+mod listed;
 mod mdns;
 mod reach;
+mod redial;
 mod stranger;

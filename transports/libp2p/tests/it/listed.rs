@@ -1,0 +1,49 @@
+//! Which links count as being with a listed peer.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use hundi_transport_libp2p::Config;
+
+use crate::kit::{Node, link, loopback, patient};
+
+#[tokio::test]
+async fn dialled_peer_is_listed_at_link_up_and_after_link_down() {
+    let (mut here, there) = (Node::start(loopback()).await, Node::start(loopback()).await);
+    here.handle.set_peers([there.address].into()).await.unwrap();
+    let link = here.up().await.link;
+    assert!(here.handle.is_listed(link));
+    there.stop().await;
+    here.down(link).await;
+    assert!(here.handle.is_listed(link));
+}
+
+#[tokio::test]
+async fn inbound_link_follows_the_current_peers_but_not_the_reach_list() {
+    let (mut here, mut there) = (Node::start(loopback()).await, Node::start(loopback()).await);
+    let link = link(&mut there, &mut here).await.1.link;
+    here.handle.set_reach(Some([there.address].into())).await.unwrap();
+    assert!(!here.handle.is_listed(link));
+    here.handle.set_peers([there.address].into()).await.unwrap();
+    assert!(here.handle.is_listed(link));
+    here.handle.set_peers([].into()).await.unwrap();
+    assert!(!here.handle.is_listed(link));
+}
+
+#[tokio::test]
+async fn stated_address_counts_only_once_dialled() {
+    // It listens on 127.0.0.2, but its connections come from 127.0.0.1.
+    let listen = vec![SocketAddr::from(([127, 0, 0, 2], 0))];
+    let mut there = Node::start(Config { listen, ..loopback() }).await;
+    let mut here = Node::start(loopback()).await;
+    let link = link(&mut there, &mut here).await.1.link;
+    here.handle.set_peers([there.address].into()).await.unwrap();
+    // On this single-threaded runtime, the dial cannot have finished yet.
+    assert!(!here.handle.is_listed(link));
+    let verified = async {
+        while !here.handle.is_listed(link) {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+    };
+    patient("the dial", verified).await;
+}
