@@ -6,6 +6,7 @@ mod aliases;
 mod android_app;
 mod api;
 mod brokers;
+mod cards;
 mod cheats;
 mod checkout;
 mod clearing;

@@ -15,7 +15,7 @@ pub struct Sale {
     pub id: String,
     shop: Api,
     url: String,
-    code: NamedRequest,
+    pub code: NamedRequest,
 }
 
 impl Sale {

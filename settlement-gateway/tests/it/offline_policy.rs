@@ -24,7 +24,7 @@ const KEY: u8 = 21;
 pub struct Family {
     bank: Api,
     public: Api,
-    accounts: [String; 3],
+    pub accounts: [String; 3],
     path: String,
 }
 

@@ -7,7 +7,11 @@ use hundi_journal::input::{GrantTerms, Input, OperationKind};
 use hundi_journal::output::Outputs;
 use hundi_journal::state::Source;
 use hundi_journal::transaction::Side;
+use hundi_ledger::id::Serial;
 use hundi_ledger::record::checkpoint::Outcome;
+use hundi_ledger::record::grant::{DELEGATE_MARK, Grant};
+use hundi_ledger::record::item::Item;
+use hundi_ledger::record::sign;
 use std::rc::Rc;
 
 /// Debits and credits of all transactions of a call, by kind of account.
@@ -171,6 +175,49 @@ fn names_stay_out_of_the_journal() {
     assert!(out.records.iter().any(|record| holds(record)), "the signed grant shows it");
     assert!(!out.events.iter().any(|event| holds(&event.encode())));
     world.check();
+}
+
+#[test]
+fn format_6_signs_no_name_but_the_delegate_mark() {
+    let mut world = World::new();
+    world.handle(Input::RaiseFormat { version: 6 }).unwrap();
+    world.handle(Input::OpenCustomer { customer: customer(1) }).unwrap();
+    world.fund(customer(1), 100);
+    for (seed, name, kept) in [(1, "Asha", None), (2, DELEGATE_MARK, Some(DELEGATE_MARK))] {
+        let wallet = Wallet::new(BANK, customer(1), seed);
+        let (key, sealing) = (wallet.key(), wallet.sealing.public());
+        let display_name = hundi_ledger::codec::Text::new(name).ok();
+        let terms = GrantTerms {
+            display_name: display_name.clone(),
+            ..GrantTerms::prefunded(hundi_people::amount(1))
+        };
+        let enrol =
+            Input::Enrol { customer: customer(1), key, sealing, currency: inr(), display_name };
+        for (input, kept) in [(enrol, kept), (Input::IssueGrant { author: key, terms }, None)] {
+            let item = Item::decode(&network().id(), &world.handle(input).unwrap().records[0]);
+            let Ok(Item::Grant(grant)) = item else { panic!("{item:?}") };
+            assert_eq!(grant.display_name.as_deref(), kept);
+        }
+    }
+}
+
+#[test]
+fn no_grant_gets_the_serial_of_cards() {
+    let mut world = World::new();
+    let wallet = world.enrol(customer(1), 1);
+    world.fund(customer(1), 100);
+    let (keys, mut bank) = (keys(BANK), copy(&world.bank, Profile::default()));
+    // A grant that the journal has lost makes the bank skip its serial.
+    let enrolment = &bank.grant(&wallet.key(), Serial::ENROLMENT).unwrap().grant;
+    let lost = Grant { serial: Serial(u16::MAX - 2), ..enrolment.clone() };
+    let lost = sign(&network().id(), lost, &*keys.issue).unwrap().into_inner();
+    let terms = GrantTerms::prefunded(hundi_people::amount(1));
+    let issue = Input::IssueGrant { author: wallet.key(), terms };
+    let submit = Input::Submit { items: vec![Item::Grant(lost).encode()] };
+    let results = [submit, Input::Resume, issue.clone(), issue]
+        .map(|input| bank.handle(world.now, [1; 32], input, &keys).is_ok());
+    assert_eq!(results, [true, true, true, false]);
+    assert!(bank.grant(&wallet.key(), Serial(u16::MAX - 1)).is_some());
 }
 
 #[test]

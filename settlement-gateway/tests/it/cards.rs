@@ -1,0 +1,271 @@
+//! Name cards: who receives them, and where names must not appear.
+
+mod earlier;
+mod phone;
+
+use crate::client::Api;
+use crate::command_line::json;
+use crate::counter::customer;
+use crate::gateway::{Running, audited, balance, device, init, keep_in_directory, open, place};
+use crate::offline_orders::Sale;
+use crate::offline_policy::{Family, caps};
+use hundi_gateway::storage::db::collections::Collection;
+use hundi_gateway::storage::journal::{JournalAndDb, open_with_db};
+use hundi_gateway::storage::paths::{db_file, journal_dir};
+use hundi_ledger::record::item::{Item, Subject};
+use hundi_ledger::record::network::Network;
+use hundi_node::container;
+use hundi_node::home::Home;
+use hundi_people::Person;
+use phone::Phone;
+use serde_json::{Value, json};
+
+const ASHA: u8 = 11;
+const BINU: u8 = 12;
+const CHITRA: u8 = 13;
+
+fn contains(bytes: &[u8], name: &str) -> bool {
+    bytes.windows(name.len()).any(|it| it == name.as_bytes())
+}
+
+fn is_published(bank: &Api, name: &str) -> bool {
+    contains(&bank.download("/v1/records"), name)
+}
+
+fn show_name(bank: &Api, device: &Person, limit_minor: u64, show_name: bool) {
+    let author = device.author.to_string();
+    bank.ok(
+        "/v1/limits",
+        &json!({ "author": author, "limit_minor": limit_minor, "show_name": show_name }),
+    );
+}
+
+fn rename(bank: &Api, account: &str, name: &str) {
+    bank.ok(&format!("/v1/accounts/{account}/name"), &json!({ "name": name }));
+}
+
+fn withdraw_all(bank: &Api, account: &str) {
+    let all = balance(bank, account);
+    bank.ok(
+        "/v1/operations",
+        &json!({ "kind": "withdraw", "account": account, "amount_minor": all }),
+    );
+}
+
+fn close_and_erase(bank: &Api, account: &str) {
+    for action in ["close", "erase"] {
+        bank.ok(&format!("/v1/accounts/{account}/{action}"), &json!({}));
+    }
+}
+
+/// Opens an empty account whose phone shows its name.
+fn open_named(bank: &Api, name: &str, seed: u8) -> String {
+    let account = bank.ok("/v1/accounts", &json!({ "name": name, "currency": "INR" }));
+    let device = device(bank, seed);
+    let limit = json!({
+        "author": device.author.to_string(),
+        "account": account["account"],
+        "sealing_key": device.sealing.public().to_string(),
+        "limit_minor": 0,
+        "show_name": true,
+    });
+    bank.ok("/v1/limits", &limit);
+    account["account"].as_str().unwrap().to_owned()
+}
+
+/// Starts the bank, runs `test` with its admin and public APIs, audits it and stops it.
+async fn run<T: Send + 'static>(
+    home: &Home,
+    test: impl FnOnce(&Api, &Api, &Network) -> T + Send + 'static,
+) -> T {
+    let (gateway, public) = Running::start_for_people(home).await;
+    let network = home.network().unwrap();
+    let result = gateway.with(move |bank| test(bank, &public, &network)).await;
+    gateway.with(audited).await;
+    gateway.stop().await;
+    result
+}
+
+/// Runs `work` on the storage of a stopped bank, which may still be closing.
+async fn with_storage<T: Send + 'static>(
+    home: &Home,
+    work: impl FnOnce(JournalAndDb) -> T + Send + 'static,
+) -> T {
+    let (place, home) = (place(home).await, home.clone());
+    let open = move || {
+        let network = home.network().unwrap().id();
+        match open_with_db(&place, &journal_dir(&home), &db_file(&home), network) {
+            Err(error) if error.to_string().contains("in use by process") => None,
+            opened => Some(opened.unwrap()),
+        }
+    };
+    let opened = move || work(crate::gateway::wait_for("the journal's lock", open));
+    tokio::task::spawn_blocking(opened).await.unwrap()
+}
+
+async fn stored_cards(home: &Home) -> usize {
+    with_storage(home, |(_, db)| Collection::<Value>::of("name card").all(&*db).unwrap().len())
+        .await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn connected_phone_gets_each_new_card_once() {
+    let dir = tempfile::tempdir().unwrap();
+    run(&init(&dir.path().join("bank")), |bank, public, network| {
+        // It connects before it is enrolled, and is enrolled before it shows its name.
+        let mut phone = Phone::connect(public, network, ASHA);
+        phone.sync();
+        let (asha, account) = open(bank, "Asha Devi", ASHA, 5_000, 1_000);
+        show_name(bank, &asha, 2_000, true);
+        phone.expect(&["Asha Devi"]);
+        show_name(bank, &asha, 2_000, true);
+        rename(bank, &account, "Asha Patil");
+        phone.expect(&["Asha Devi", "Asha Patil"]);
+
+        // A new link gets the stored card.
+        let mut again = Phone::connect(public, network, ASHA);
+        again.expect(&["Asha Patil"]);
+        assert_eq!(again.cards()[0], phone.cards()[1]);
+        show_name(bank, &asha, 2_000, false);
+        again.expect(&["Asha Patil", ""]);
+
+        let grants = bank.read(&format!("/v1/grants/{}", asha.author));
+        assert!(grants["grants"].as_array().unwrap().len() > 2, "it was renewed: {grants}");
+        assert!(!is_published(bank, "Asha"));
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn notification_has_the_card_of_a_named_payer_only() {
+    let dir = tempfile::tempdir().unwrap();
+    run(&init(&dir.path().join("bank")), |bank, public, network| {
+        let [mut asha, binu, mut chitra] = [("Asha", ASHA), ("Binu", BINU), ("Chitra", CHITRA)]
+            .map(|(name, seed)| open(bank, name, seed, 1_000, 1_000).0);
+        show_name(bank, &asha, 0, true);
+        let paid = [asha.pay(&binu, 5), chitra.pay(&binu, 7)];
+        bank.submit(&paid.each_ref().map(|it| it.item.clone()));
+        let mut phone = Phone::connect(public, network, BINU);
+        let has_entry = |phone: &Phone, id| {
+            phone.items.iter().any(|it| matches!(it, Item::Entry(it) if it.id() == id))
+        };
+        phone.run_until(|it| paid.iter().all(|made| has_entry(it, made.id)));
+        phone.expect(&["Asha"]);
+        let is_card = |it: &Item| matches!(it, Item::Grant(it) if it.is_card());
+        let after = phone.items.iter().skip_while(|it| !is_card(it));
+        let own: Vec<_> =
+            after.take_while(|it| it.subject() == Subject::Author(asha.author)).collect();
+        assert!(own.iter().any(|it| it.id() == paid[0].id), "{own:?}");
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn delegate_card_names_both_until_the_delegate_is_erased() {
+    const KEY: u8 = 21;
+    let dir = tempfile::tempdir().unwrap();
+    let home = init(&dir.path().join("bank"));
+    run(&home, |bank, public, network| {
+        let mut family = Family::new(bank, public);
+        family.link("delegations", &caps(2_000, 5_000, 2_000));
+        family.enrol();
+        let (mut phone, ravi) = (Phone::connect(public, network, KEY), &family.accounts[1]);
+        phone.expect(&["Asha via Ravi"]);
+        rename(bank, ravi, "Ravi Rao");
+        phone.expect(&["Asha via Ravi", "Asha via Ravi Rao"]);
+        assert!(is_published(bank, "delegate key") && !is_published(bank, "Ravi"));
+        withdraw_all(bank, ravi);
+        close_and_erase(bank, ravi);
+    })
+    .await;
+    assert_eq!(stored_cards(&home).await, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn returned_card_neither_halts_the_bank_nor_enters_a_rebuild() {
+    keep_in_directory();
+    let dir = tempfile::tempdir().unwrap();
+    let home = init(&dir.path().join("bank"));
+    let card = run(&home, |bank, public, network| {
+        open_named(bank, "Asha", ASHA);
+        let mut phone = Phone::connect(public, network, ASHA);
+        phone.expect(&["Asha"]);
+        let card = Item::Grant(phone.cards()[0].clone()).encode();
+        bank.submit(std::slice::from_ref(&card));
+        assert_eq!(bank.read("/v1/status")["stopped"], false);
+        card
+    })
+    .await;
+    let file = dir.path().join("export");
+    container::write_file(&file, [&card[..]]).unwrap();
+    with_storage(&home, drop).await;
+    json(home.dir(), &["rebuild", file.to_str().unwrap()]);
+    run(&home, |bank, _, _| {
+        assert!(!is_published(bank, "Asha"));
+        show_name(bank, &device(bank, ASHA), 0, true);
+        let account = bank.read(&format!("/v1/grants/{}", device(bank, ASHA).author));
+        assert_eq!(account["grants"].as_array().unwrap().len(), 1);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn erasure_deletes_the_cards_of_merged_accounts() {
+    let dir = tempfile::tempdir().unwrap();
+    let home = init(&dir.path().join("bank"));
+    run(&home, |bank, public, network| {
+        let phones = [("Asha", ASHA), ("Asha D", BINU), ("Chitra", CHITRA)];
+        let [kept, duplicate, _] = phones.map(|(name, seed)| open_named(bank, name, seed));
+        for (name, seed) in phones {
+            Phone::connect(public, network, seed).expect(&[name]);
+        }
+        bank.ok(&format!("/v1/accounts/{kept}/merge"), &json!({ "other": duplicate }));
+        bank.ok(&format!("/v1/accounts/{duplicate}/close"), &json!({}));
+        close_and_erase(bank, &kept);
+    })
+    .await;
+    assert_eq!(stored_cards(&home).await, 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn placeholder_name_gets_no_card() {
+    keep_in_directory();
+    let dir = tempfile::tempdir().unwrap();
+    let home = init(&dir.path().join("bank"));
+    let account = run(&home, |bank, _, _| {
+        let (mut asha, account) = open(bank, "Asha", ASHA, 1_000, 1_000);
+        show_name(bank, &asha, 0, true);
+        let binu = open(bank, "Binu", BINU, 1, 1).0;
+        bank.submit(&[asha.pay(&binu, 5).item]);
+        account
+    })
+    .await;
+    with_storage(&home, drop).await;
+    std::fs::remove_file(db_file(&home)).unwrap();
+    run(&home, move |bank, public, network| {
+        let mut payee = Phone::connect(public, network, BINU);
+        payee.run_until(|it| it.items.iter().any(|it| matches!(it, Item::Entry(_))));
+        assert_eq!(payee.names(), [""; 0]);
+        rename(bank, &account, "Asha");
+        Phone::connect(public, network, ASHA).expect(&["Asha"]);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn renamed_merchant_keeps_its_terminal() {
+    let dir = tempfile::tempdir().unwrap();
+    run(&init(&dir.path().join("bank")), |bank, public, _| {
+        let (shop, account) = customer(bank, public, "Ravi's Tea", "98765 43210", 0);
+        let before = Sale::new(bank, &shop, "before");
+        rename(bank, &account, "Ravi's Coffee");
+        let after = Sale::new(bank, &shop, "after");
+        for (sale, name) in [(&before, "Ravi's Tea"), (&after, "Ravi's Coffee")] {
+            let card = sale.code.grant.as_ref().unwrap();
+            assert_eq!((card.is_card(), card.display_name.as_deref()), (true, Some(name)));
+        }
+        assert_eq!(before.code.request.payee, after.code.request.payee);
+        assert!(!is_published(bank, "Ravi"));
+    })
+    .await;
+}

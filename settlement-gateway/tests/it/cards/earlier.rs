@@ -1,0 +1,188 @@
+//! Banks of journal format 5, whose grants carry names.
+
+use super::{
+    ASHA, BINU, CHITRA, Phone, close_and_erase, contains, is_published, run, with_storage,
+    withdraw_all,
+};
+use crate::command_line::json;
+use crate::counter::customer;
+use crate::gateway::{balance, device, init, keep_in_directory, open, place, until};
+use crate::offline_orders::Sale;
+use hundi_gateway::keys;
+use hundi_gateway::storage::journal::{AccountRow, JournalLocation, Unit};
+use hundi_gateway::storage::paths::journal_dir;
+use hundi_journal::account::CustomerId;
+use hundi_journal::bank::{Bank, Profile};
+use hundi_journal::input::{GrantTerms, Input, Operation, OperationKind};
+use hundi_ledger::codec::Text;
+use hundi_ledger::id::{AuthorId, Serial};
+use hundi_ledger::record::item::Item;
+use hundi_ledger::replica::Key;
+use hundi_node::container;
+use hundi_node::home::Home;
+use hundi_people::{Person, amount, rupees};
+use serde_json::json;
+use std::fs;
+
+/// The phone's seed, the name in its grant, and the name of its account.
+const CUSTOMERS: [(u8, &str, &str); 3] =
+    [(ASHA, "Asha", "Asha"), (BINU, "Binu", "Binu"), (CHITRA, "Chitra", "Erased customer")];
+
+fn account(seed: u8) -> String {
+    CustomerId([seed; 16]).to_string()
+}
+
+/// Writes books in which each customer has a named grant of 100.
+async fn write_format_5(home: &Home) {
+    let (network, loaded) = (home.network().unwrap(), keys::load(home).unwrap());
+    let certificates = loaded.certificates.into_iter();
+    let mut inputs: Vec<_> =
+        certificates.map(|record| Input::InstallCertificate { record }).collect();
+    inputs.push(Input::RaiseFormat { version: 5 });
+    let (currency, mut rows) = (rupees(), Vec::new());
+    for (seed, granted, name) in CUSTOMERS {
+        let phone = Person::new(network.id(), loaded.keys.sealing[0].public(), seed);
+        let (customer, key, sealing) =
+            (CustomerId([seed; 16]), phone.author.key, phone.sealing.public());
+        let (kind, display_name) = (OperationKind::Fund(customer), Text::new(granted).ok());
+        let terms = GrantTerms { display_name, ..GrantTerms::prefunded(amount(100)) };
+        inputs.extend([
+            Input::OpenCustomer { customer },
+            Input::Enrol { customer, key, sealing, currency, display_name: None },
+            Input::Operate(Operation {
+                kind,
+                currency,
+                amount: amount(100),
+                reference: [seed; 16],
+            }),
+            Input::IssueGrant { author: key, terms },
+        ]);
+        rows.push((customer, AccountRow { name: name.to_owned(), currency }));
+    }
+    let mut bank = Bank::new(network, loaded.number, Profile::default()).unwrap();
+    let mut unit = Unit::default();
+    for input in inputs {
+        let outputs = bank.handle(crate::risk::now(), [1; 32], input, &loaded.keys).unwrap();
+        unit.events.extend(outputs.events);
+        unit.records.extend(outputs.records);
+    }
+    with_storage(home, move |(journal, db)| {
+        journal.begin(0).and_then(|_| journal.append(&unit)).unwrap();
+        db.name(&rows).unwrap();
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn erasure_deletes_named_grants_and_the_books_stay_whole() {
+    keep_in_directory();
+    let dir = tempfile::tempdir().unwrap();
+    let home = init(&dir.path().join("bank"));
+    write_format_5(&home).await;
+    let (old_records, records, accounts) = run(&home, |bank, _, _| {
+        bank.ok("/v1/resume", &json!({}));
+        assert!(!is_published(bank, "Chitra"), "erased by the earlier release");
+        let old_records = container::decode(&bank.download("/v1/records")).unwrap().items;
+        let (mut asha, binu) = (device(bank, ASHA), device(bank, BINU));
+        bank.submit(&[asha.pay(&binu, 100).item]);
+        assert!(is_published(bank, "Asha"));
+        close_and_erase(bank, &account(ASHA));
+        assert!(!is_published(bank, "Asha") && is_published(bank, "Binu"));
+        // A peer's copy is recognised, and not stored again.
+        bank.submit(&old_records);
+        assert_eq!(bank.read("/v1/status")["stopped"], false);
+        (old_records, bank.download("/v1/records"), bank.read("/v1/books"))
+    })
+    .await;
+    assert!(!contains(&records, "Asha"));
+
+    // Restore a new backup, and rebuild on it with a peer's records.
+    let [backup, export] = ["backup", "export"].map(|it| dir.path().join(it));
+    with_storage(&home, drop).await;
+    json(home.dir(), &["backup", backup.to_str().unwrap()]);
+    assert!(["Asha", "Chitra"].iter().all(|it| !contains(&fs::read(&backup).unwrap(), it)));
+    fs::remove_dir_all(journal_dir(&home)).unwrap();
+    json(home.dir(), &["rebuild", "--from-backup", backup.to_str().unwrap()]);
+    container::write_file(&export, old_records.iter().map(Vec::as_slice)).unwrap();
+    json(home.dir(), &["rebuild", export.to_str().unwrap()]);
+    run(&home, move |bank, _, _| {
+        assert_eq!(bank.read("/v1/books")["currencies"], accounts["currencies"]);
+        assert_eq!(balance(bank, &account(BINU)), 100);
+        assert!(!is_published(bank, "Asha"));
+    })
+    .await;
+}
+
+/// Only a shared journal waits for `upgrade`.
+#[tokio::test(flavor = "multi_thread")]
+async fn named_terminal_is_succeeded_at_the_upgrade_and_still_paid() {
+    let dir = tempfile::tempdir().unwrap();
+    let home = init(&dir.path().join("bank"));
+    if place(&home).await == JournalLocation::Directory {
+        return;
+    }
+    write_format_5(&home).await;
+    let terminal: AuthorId = run(&home, |bank, public, network| {
+        assert_eq!(bank.read("/v1/upgrade")["format"], 5);
+        let mut phone = Phone::connect(public, network, BINU);
+        let (mut payer, _) = open(bank, "Payer", 31, 5_000, 5_000);
+        let (shop, merchant) = customer(bank, public, "Ravi's Tea", "98765 43210", 0);
+        super::show_name(bank, &device(bank, BINU), 0, true);
+        let old = Sale::new(bank, &shop, "old");
+        assert!(!old.code.grant.as_ref().unwrap().is_card() && is_published(bank, "Ravi's Tea"));
+        phone.sync();
+        assert_eq!(phone.names(), [""; 0]);
+
+        bank.ok("/v1/upgrade", &json!({}));
+        phone.expect(&["Binu"]);
+        let new = Sale::new(bank, &shop, "new");
+        assert!(new.code.grant.as_ref().unwrap().is_card());
+        assert_ne!(old.code.request.payee, new.code.request.payee);
+        for sale in [&old, &new] {
+            assert_eq!(sale.show(&[&sale.sign(&mut payer, 1_000)]), "paid");
+        }
+        assert!(!phone.items.iter().any(|it| contains(&Item::encode(it), "Ravi")));
+        withdraw_all(bank, &merchant);
+        close_and_erase(bank, &merchant);
+        old.code.request.payee
+    })
+    .await;
+    let grant = Key::Grant(terminal, Serial::ENROLMENT);
+    assert_eq!(
+        with_storage(&home, move |(journal, _)| journal.record(&grant).unwrap()).await,
+        None
+    );
+}
+
+/// Erasure deletes the grant of a named terminal, and nodes refuse it.
+#[tokio::test(flavor = "multi_thread")]
+async fn rebuild_pays_a_terminal_without_its_grant() {
+    keep_in_directory();
+    let dir = tempfile::tempdir().unwrap();
+    let home = init(&dir.path().join("bank"));
+    let [accounts, export] =
+        ["accounts", "export"].map(|it| dir.path().join(it).display().to_string());
+    let (bank_dir, files) = (home.dir().to_owned(), [accounts.clone(), export.clone()]);
+    let books = run(&home, move |bank, public, network| {
+        let (mut payer, _) = open(bank, "Asha", ASHA, 5_000, 5_000);
+        let (shop, merchant) = customer(bank, public, "Ravi's Tea", "98765 43210", 0);
+        let sale = Sale::new(bank, &shop, "sale");
+        let paid = sale.sign(&mut payer, 1_000);
+        assert_eq!(sale.show(&[&paid]), "paid");
+        withdraw_all(bank, &merchant);
+        until(bank, "/v1/status", |it| it["checkpoint_due"].is_null());
+        json(&bank_dir, &["account", "export", &files[0]]);
+        let mut items = container::decode(&bank.download("/v1/records")).unwrap().items;
+        let grant = Key::Grant(sale.code.request.payee, Serial::ENROLMENT);
+        items.retain(|it| Key::of(&Item::decode(&network.id(), it).unwrap()) != grant);
+        items.push(paid.item);
+        container::write_file(files[1].as_ref(), items.iter().map(Vec::as_slice)).unwrap();
+        bank.read("/v1/books")
+    })
+    .await;
+    with_storage(&home, drop).await;
+    [journal_dir(&home), home.store()].iter().for_each(|it| fs::remove_dir_all(it).unwrap());
+    json(home.dir(), &["rebuild", "--accounts", &accounts, &export]);
+    let rebuilt = run(&home, |bank, _, _| bank.read("/v1/books")).await;
+    assert_eq!(rebuilt["currencies"], books["currencies"]);
+}
