@@ -5,8 +5,12 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 tools=${TOOLS:-${CARGO_TARGET_DIR:-$PWD/target}/tools}
+# shellcheck source=/dev/null
+. testnet/compatibility/previous.sh
 
 DENY_VERSION=0.19.0
+# It must read the JSON format of the toolchain's rustdoc.
+SEMVER_CHECKS_VERSION=0.51.0
 AXE_VERSION=4.14.1
 SCHEMATHESIS=schemathesis==4.32.5
 KUBERNETES_VALIDATE=kubernetes-validate==1.37.0
@@ -79,6 +83,20 @@ fetch_deny() {
     rm -rf "$tools/build"
 }
 
+# Its own debug profile optimises all dependencies, which takes longer than it saves.
+build_semver_checks() {
+    CARGO_PROFILE_DEV_DEBUG=0 CARGO_INCREMENTAL=0 CARGO_TARGET_DIR="$tools/build" cargo install --locked --debug \
+        --config 'profile.dev.package."*".opt-level=0' --root "$1" --version "$SEMVER_CHECKS_VERSION" cargo-semver-checks
+    rm -rf "$tools/build"
+}
+
+# With the features of the whole workspace, so that it reuses the dependencies of the current build.
+build_previous_release() {
+    previous_cargo "$1/source" build --locked --workspace --bin hundi --bin hundi-gateway
+    mv "$1"/source/target/debug/{hundi,hundi-gateway} "$1"
+    rm -rf "$1/source"
+}
+
 install_postgres() {
     if ! can_apt || [ -n "${HUNDI_POSTGRES_BIN:-}" ] || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null; then
         return 0
@@ -148,6 +166,8 @@ for need; do
     shell-tools) packages curl jq python3 ;;
     python-client) python_tool python-client --no-warn-conflicts "${PYTHON_CLIENT[@]}" ;;
     typescript-client) npm_tool typescript-client "${TYPESCRIPT_CLIENT[@]}" ;;
+    semver-checks) tool cargo-semver-checks "$SEMVER_CHECKS_VERSION" build_semver_checks ;;
+    previous-release) tool previous-release "$PREVIOUS_RELEASE" build_previous_release ;;
     rust-linters)
         cargo clippy --version >/dev/null 2>&1 || rustup component add clippy
         cargo fmt --version >/dev/null 2>&1 || rustup component add rustfmt

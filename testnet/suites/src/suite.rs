@@ -29,6 +29,7 @@ pub(crate) const SUITES: &[(&str, &str)] = &[
     ("bluetooth", "payments over BlueZ in an emulated machine"),
     ("android", "the Android app in desktop JVMs, and against BlueZ"),
     ("apk", "the signed Android app and its native imports"),
+    ("compatibility", "the previous release's Rust API, and its programs beside ours"),
     ("doc", "rustdoc and doc tests"),
     ("traces", "the gateway with its feature otel"),
 ];
@@ -72,6 +73,7 @@ pub(crate) static CHECKS: &[Check] = &[
         bash node/android/build.sh --abi arm64 --bank-url https://pay.example.org --debug-key --out "$PROGRAMS/apk""#),
     check("apk", "apk-armv7", &["android"],
         r#"bash node/android/build.sh --abi armv7 --bank-url https://pay.example.org --debug-key --out "$PROGRAMS/apk""#),
+    check("compatibility", "semver", &["semver-checks"], "bash testnet/compatibility/semver.sh"),
     check("doc", "doc", &[], r#"RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps && cargo test --workspace --doc"#),
     check("traces", "traces", &["rust-linters"], r#"set -- --workspace --features hundi-gateway/otel --test traces
         cargo clippy "$@" -- -D warnings && cargo test "$@""#),

@@ -1,0 +1,36 @@
+# shellcheck shell=bash
+# Names the previous release, and runs Cargo on its source. install.sh and semver.sh source this at the repository's root.
+
+# docs/internals/how-to/keep-a-release.md says when to change it.
+PREVIOUS_RELEASE=dc154732960904800c8c438a6b4ee55cef595e4c
+
+require_previous_release() {
+    git cat-file -e "$PREVIOUS_RELEASE^{commit}" 2>/dev/null && return
+    cat >&2 <<END
+The previous release, commit $PREVIOUS_RELEASE, is not in this repository.
+In a shallow clone, run: git fetch --unshallow
+In a source archive, clone the repository instead.
+END
+    return 1
+}
+
+# previous_cargo DIR ARGUMENT...: unpacks the previous release into DIR, replacing it, and runs Cargo there. The results are in DIR/target.
+#
+# Both releases' crates have the same names and hashes, so in a shared target directory they would overwrite each other. Instead, the
+# new directory starts with a copy of the compiled third-party crates. Cargo rebuilds those whose version or features differ.
+previous_cargo() {
+    local dir=$1 built=${CARGO_TARGET_DIR:-$PWD/target}/debug part
+    shift
+    require_previous_release
+    rm -rf "$dir"
+    mkdir -p "$dir/target/debug"
+    git archive "$PREVIOUS_RELEASE" | tar -x -C "$dir"
+    for part in .fingerprint build deps; do
+        [ -d "$built/$part" ] || continue
+        mkdir "$dir/target/debug/$part"
+        # Not hard links: Cargo rewrites some files in place. In deps, a name without a dot is one of our programs or tests.
+        find "$built/$part" -mindepth 1 -maxdepth 1 ! -name 'hundi*' ! -name 'libhundi*' \( -type d -o -name '*.*' \) \
+            -exec cp -a --reflink=auto -t "$dir/target/debug/$part" {} +
+    done
+    (cd "$dir" && CARGO_TARGET_DIR=$PWD/target CARGO_INCREMENTAL=0 cargo "$@")
+}
