@@ -6,6 +6,8 @@ use std::collections::BTreeSet;
 
 /// Shards of slow tests. Raise it when a shard takes too long for CI.
 const TEST_SHARDS: usize = 20;
+/// Building this takes minutes, so the tests that need it share the last shard.
+const PREVIOUS_RELEASE: &str = "previous-release";
 
 /// What to run.
 #[derive(Debug)]
@@ -24,7 +26,7 @@ fn slow_checks() -> impl Iterator<Item = &'static Check> {
 
 /// Each slow check takes minutes, and so is a shard of its own.
 pub(crate) fn shards() -> usize {
-    TEST_SHARDS + slow_checks().count()
+    TEST_SHARDS + slow_checks().count() + 1
 }
 
 /// The shard of a commit, from 1.
@@ -43,8 +45,12 @@ impl Plan {
     /// The lints and one shard. Slow tests are dealt out in turn, so that each of their shards has a part of every large suite.
     pub(crate) fn of_shard(all: &[Test], shard: usize) -> Self {
         let mut plan = Self::of_suites(all, &[LINT]);
-        if shard <= TEST_SHARDS {
-            let mut slow: Vec<_> = all.iter().filter(|it| is_slow(it.suite)).collect();
+        let slow = all.iter().filter(|it| is_slow(it.suite));
+        let (mixed_releases, mut slow): (Vec<_>, Vec<_>) =
+            slow.partition(|it| it.needs.contains(&PREVIOUS_RELEASE));
+        if shard == shards() {
+            plan.tests.extend(mixed_releases.into_iter().cloned());
+        } else if shard <= TEST_SHARDS {
             slow.sort_by_key(|it| it.suite);
             plan.tests.extend(slow.into_iter().skip(shard - 1).step_by(TEST_SHARDS).cloned());
         } else {
@@ -74,7 +80,7 @@ mod tests {
             binary: Rc::clone(&binary),
             name: number.to_string(),
             suite,
-            needs: Vec::new(),
+            needs: Vec::from_iter((suite == "compatibility").then_some(PREVIOUS_RELEASE)),
         };
         let all: Vec<_> = suites.enumerate().take(100).map(test).collect();
         let mut plans: Vec<_> = (1..=shards()).map(|shard| Plan::of_shard(&all, shard)).collect();
@@ -83,6 +89,8 @@ mod tests {
             let runs = plans.iter().flat_map(|it| &it.tests).filter(|it| it.name == test.name);
             assert_eq!(runs.count(), 1, "{test:?}");
         }
+        assert!(crate::need::named(PREVIOUS_RELEASE).is_some());
+        assert_eq!(plans.iter().filter(|it| it.needs().contains(PREVIOUS_RELEASE)).count(), 1);
         for check in CHECKS {
             let runs = plans.iter().flat_map(|it| &it.checks).filter(|it| it.name == check.name);
             assert_eq!(runs.count(), if check.suite == LINT { shards() } else { 1 }, "{check:?}");

@@ -9,6 +9,7 @@ mod bench;
 mod chaos;
 mod checkout;
 mod clerks;
+mod compatibility;
 mod customers;
 mod frames;
 mod from_account;

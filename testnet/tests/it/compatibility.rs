@@ -1,0 +1,196 @@
+//! The previous release's programs run beside the current ones. These tests assert only what users see, such as payment states:
+//! the releases may differ in which records each node holds.
+
+mod network;
+
+use hundi_ledger::seal::SealingSecret;
+use hundi_ledger::sign::SecretKey;
+use hundi_testnet::town::world::own_address;
+use network::Enrolment::{self, Init, Join};
+use network::Release::{self, Current, Previous};
+use network::{Bank, Device, Payment, text};
+use serde_json::json;
+
+#[test]
+#[ignore = "compatibility: needs previous-release"]
+fn new_gateway_settles_between_old_and_new_init_devices() {
+    settles_on_every_route(Current, [(Previous, Init), (Current, Init)]);
+}
+
+#[test]
+#[ignore = "compatibility: needs previous-release"]
+fn new_gateway_settles_between_old_and_new_joined_devices() {
+    for [old, new] in [[Join, Join], [Join, Init], [Init, Join]] {
+        settles_on_every_route(Current, [(Previous, old), (Current, new)]);
+    }
+}
+
+#[test]
+#[ignore = "compatibility: needs previous-release"]
+fn old_gateway_settles_between_new_init_devices() {
+    settles_on_every_route(Previous, [(Current, Init), (Current, Init)]);
+}
+
+#[test]
+#[ignore = "compatibility: needs previous-release"]
+fn old_gateway_settles_between_new_joined_devices() {
+    for other in [Join, Init] {
+        settles_on_every_route(Previous, [(Current, Join), (Current, other)]);
+    }
+}
+
+#[test]
+#[ignore = "compatibility: needs previous-release"]
+fn old_devices_refuse_a_frozen_payer() {
+    old_shops_refuse_a_frozen_payer(&[], 0);
+}
+
+#[test]
+#[ignore = "compatibility: needs previous-release"]
+fn old_scoped_devices_refuse_a_frozen_payer() {
+    old_shops_refuse_a_frozen_payer(&["--scope-bits=16"], 0);
+}
+
+#[test]
+#[ignore = "compatibility: needs previous-release"]
+fn payments_settle_between_old_and_new_banks() {
+    let root = tempfile::tempdir().unwrap();
+    let [north, south] = ["north", "south"].map(|name| root.path().join(name));
+    let peer = format!("2:{}:South", text(&Current.gateway_command(&south, &["root"])["root"]));
+    let init = ["init", "--network=test", "--bank=1", "--name=North", "--peer-bank", &peer];
+    Previous.gateway_command(&north, &init);
+    let genesis = format!("--genesis={}", north.join("genesis").display());
+    Current.gateway_command(&south, &["init", &genesis, "--bank=2"]);
+    let addresses = [own_address(), own_address()];
+    let north = Bank::start(north, Previous, 1, addresses[0], Some(addresses[1]));
+    let south = Bank::start(south, Current, 2, addresses[1], Some(addresses[0]));
+
+    // Each device reaches only its own bank, so entries and outcomes must cross the link between the gateways.
+    let (asha, binu) = (north.enrol("Asha", Previous, Init), north.enrol("Binu", Previous, Join));
+    let (lata, ravi) = (south.enrol("Lata", Current, Init), south.enrol("Ravi", Current, Join));
+    for (old, new) in [(&asha, &ravi), (&binu, &lata)] {
+        for online in [[true, true], [true, false], [false, true]] {
+            settles_after_paying_offline(old, new, online);
+        }
+    }
+
+    // Only joined payers: in the previous release, a checkpoint can overtake an `init` payer's gossip, and a remote payee at
+    // another bank then never sees the payment.
+    println!("through the gateways only");
+    for device in [&binu, &ravi] {
+        device.disconnect();
+        device.connect(true, &[]);
+        device.wait_for("a synchronised link", "/v1/peers", |it| it["peers"][0]["in_sync"] == true);
+    }
+    expect_all(&pay_each_other(&binu, &ravi), "settled");
+}
+
+#[test]
+#[ignore = "compatibility: needs previous-release"]
+fn old_devices_keep_paying_after_a_gateway_upgrade() {
+    let root = tempfile::tempdir().unwrap();
+    let mut bank = Bank::create(root.path(), Previous);
+    let (asha, ravi) = (bank.enrol("Asha", Previous, Init), bank.enrol("Ravi", Previous, Join));
+    expect_all(&pay_each_other(&asha, &ravi), "settled");
+    meet(&asha, &ravi, [false, false]);
+    let offline = pay_each_other(&asha, &ravi);
+    expect_all(&offline, "received");
+
+    bank.restart_as(Current);
+    meet(&asha, &ravi, [true, true]);
+    expect_all(&offline, "settled");
+    expect_all(&pay_each_other(&asha, &ravi), "settled");
+
+    bank.command(&["upgrade"]);
+    expect_all(&pay_each_other(&asha, &ravi), "settled");
+    assert_eq!(bank.command(&["audit"])["ok"], true);
+}
+
+fn settles_on_every_route(gateway: Release, devices: [(Release, Enrolment); 2]) {
+    let root = tempfile::tempdir().unwrap();
+    let bank = Bank::create(root.path(), gateway);
+    let asha = bank.enrol("Asha", devices[0].0, devices[0].1);
+    let ravi = bank.enrol("Ravi", devices[1].0, devices[1].1);
+
+    println!("through the gateway only");
+    expect_all(&pay_each_other(&asha, &ravi), "settled");
+
+    settles_after_paying_offline(&asha, &ravi, [true, true]);
+    // Two joined devices go offline together, so a joined device carries and is carried only beside an `init` device.
+    if !matches!(devices, [(_, Join), (_, Join)]) {
+        for online in [[true, false], [false, true]] {
+            settles_after_paying_offline(&asha, &ravi, online);
+            println!("paid while online: {online:?}");
+            expect_all(&pay_each_other(&asha, &ravi), "settled");
+        }
+    }
+    assert_eq!(bank.command(&["audit"])["ok"], true);
+}
+
+/// The devices pay each other offline. Then those that are `online` reach their gateway, and carry for the other.
+fn settles_after_paying_offline(first: &Device, second: &Device, online: [bool; 2]) {
+    println!("paid offline; then online: {online:?}");
+    meet(first, second, [false, false]);
+    let payments = pay_each_other(first, second);
+    expect_all(&payments, "received");
+    meet(first, second, online);
+    expect_all(&payments, "settled");
+}
+
+/// The shops are enrolled after the freezes, so they must learn them by synchronising. They are offline when they are paid.
+fn old_shops_refuse_a_frozen_payer(shop_flags: &[&str], others_frozen: u64) {
+    let root = tempfile::tempdir().unwrap();
+    let bank = Bank::create(root.path(), Current);
+    let stolen = bank.enrol("Asha", Current, Init);
+    stolen.disconnect();
+    freeze_other_phones(&bank, others_frozen);
+    let author = json!(stolen.author());
+    bank.command(&["freeze", text(&author), "--reason=lost"]);
+
+    let shops = [("Lata", Init), ("Ravi", Join)].map(|(name, enrolment)| {
+        let shop = bank.enrol_with(name, Previous, enrolment, shop_flags);
+        let knows = |frozen: &Vec<_>| frozen.contains(&author);
+        shop.wait_for("the freeze", "/v1/status", |it| it["frozen"].as_array().is_some_and(knows));
+        shop.disconnect();
+        shop
+    });
+    // A device that has learnt of its own freeze signs nothing, so it signs before it meets the shops.
+    let payments = shops.each_ref().map(|shop| stolen.pay(shop));
+    stolen.connect(false, &shops.each_ref());
+    shops.iter().for_each(|shop| shop.connect(false, &[&stolen]));
+    for payment in payments {
+        assert_eq!(payment.expect("refused")["reason"], "the payer is frozen");
+    }
+}
+
+/// Each has an unexpired grant, so its freeze still matters to shops.
+fn freeze_other_phones(bank: &Bank, count: u64) {
+    let account = bank.open_account("Others");
+    for number in 0..count {
+        let seed = *blake3::hash(&number.to_le_bytes()).as_bytes();
+        let author = format!("1-{}", SecretKey::from_seed(&seed).public());
+        let key = SealingSecret::from_bytes(&seed).public().to_string();
+        let grant =
+            json!({ "account": account, "author": author, "sealing_key": key, "limit_minor": 100 });
+        bank.post("/v1/grants", &grant);
+        bank.post("/v1/freezes", &json!({ "author": author, "reason": "lost" }));
+    }
+}
+
+/// Links two devices to each other, and to their gateway only those that are `online`.
+fn meet(first: &Device, second: &Device, online: [bool; 2]) {
+    first.disconnect();
+    second.disconnect();
+    first.connect(online[0], &[second]);
+    second.connect(online[1], &[first]);
+}
+
+fn pay_each_other<'a>(first: &'a Device, second: &'a Device) -> [Payment<'a>; 2] {
+    [first.pay(second), second.pay(first)]
+}
+
+fn expect_all(payments: &[Payment<'_>], state: &str) {
+    for payment in payments {
+        payment.expect(state);
+    }
+}

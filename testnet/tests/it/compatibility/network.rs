@@ -1,0 +1,268 @@
+//! Gateways and devices of either release, as real processes on loopback. Responses are read as plain JSON, because the current
+//! API types need not parse those of the previous release.
+
+use hundi_testnet::harness::road::Road;
+use hundi_testnet::town::expect::wait_until;
+use hundi_testnet::town::paths::{self, Binaries};
+use hundi_testnet::town::process::{Process, run_json, tail};
+use hundi_testnet::town::world::{CURRENCY, own_address, run_args};
+use serde_json::{Value, json};
+use std::cell::Cell;
+use std::fs;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Release {
+    Previous,
+    Current,
+}
+
+impl Release {
+    fn programs(self) -> Binaries {
+        let Self::Previous = self else { return Binaries::find().unwrap() };
+        let dir = paths::tools().unwrap().join("previous-release");
+        assert!(dir.join("hundi").is_file(), "run `bash testnet/install.sh previous-release`");
+        Binaries { hundi: dir.join("hundi"), gateway: dir.join("hundi-gateway") }
+    }
+
+    /// Runs a command of this release's `hundi-gateway`.
+    pub(super) fn gateway_command(self, dir: &Path, args: &[&str]) -> Value {
+        run_json(&self.programs().gateway, dir, args).unwrap()
+    }
+}
+
+/// How a device is enrolled, which also decides how it reaches its gateway.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Enrolment {
+    /// `hundi init` and `hundi-gateway limit`; libp2p.
+    Init,
+    /// `hundi join` with an invitation; the public listener.
+    Join,
+}
+
+pub(super) struct Bank {
+    process: Process,
+    release: Release,
+    dir: PathBuf,
+    number: u16,
+    mesh: SocketAddr,
+    /// Joined devices share it, because their requests are signed for the one public URL.
+    public: Rc<Uplink>,
+    args: Vec<String>,
+}
+
+impl Bank {
+    /// Creates the only bank of a network in `root`, and starts its gateway.
+    pub(super) fn create(root: &Path, release: Release) -> Self {
+        let dir = root.join("bank");
+        let init = ["init", "--network", "test", "--bank", "1", "--name", "North"];
+        release.gateway_command(&dir, &init);
+        Self::start(dir, release, 1, own_address(), None)
+    }
+
+    /// Starts the gateway of an initialised directory.
+    pub(super) fn start(
+        dir: PathBuf,
+        release: Release,
+        number: u16,
+        mesh: SocketAddr,
+        peer: Option<SocketAddr>,
+    ) -> Self {
+        // The public listener needs a web wallet. No browser loads it here, so a stub saves compiling two.
+        let page = dir.with_extension("page");
+        fs::create_dir(&page).unwrap();
+        for (name, text) in [("index.html", ""), ("hundi.wasm", ""), ("keeper.js", "\"THE SET\"")] {
+            fs::write(page.join(name), text).unwrap();
+        }
+        let settings = dir.with_extension("toml");
+        fs::write(&settings, format!("public_page = {}\n", json!(page))).unwrap();
+
+        let public = Uplink::new(own_address());
+        let mut args = vec![
+            "--no-mdns".to_owned(),
+            format!("--config={}", settings.display()),
+            format!("--listen={mesh}"),
+            format!("--public={}", public.road.to),
+            format!("--public-url=http://{}", public.road.from),
+        ];
+        args.extend(peer.map(|peer| format!("--peers={peer}")));
+        let process = start(&release.programs().gateway, &dir, &args);
+        Self { process, release, dir, number, mesh, public, args }
+    }
+
+    /// Stops the gateway, and starts that of `release` on the same directory and addresses.
+    pub(super) fn restart_as(&mut self, release: Release) {
+        self.process.stop().unwrap();
+        self.release = release;
+        self.process = start(&release.programs().gateway, &self.dir, &self.args);
+    }
+
+    pub(super) fn command(&self, args: &[&str]) -> Value {
+        self.release.gateway_command(&self.dir, args)
+    }
+
+    pub(super) fn post(&self, path: &str, body: &Value) -> Value {
+        self.process.client().patient().post(path, body).unwrap()
+    }
+
+    /// Opens an account with 5,000.00, and returns its number.
+    pub(super) fn open_account(&self, name: &str) -> String {
+        let opened = self.post("/v1/accounts", &json!({ "name": name, "currency": CURRENCY }));
+        let account = text(&opened["account"]);
+        self.post(&format!("/v1/accounts/{account}/fund"), &json!({ "amount_minor": 500_000 }));
+        account.to_owned()
+    }
+
+    /// Enrols a device with an offline limit of 1,000.00. It reaches only this gateway.
+    pub(super) fn enrol(&self, name: &str, release: Release, enrolment: Enrolment) -> Device {
+        self.enrol_with(name, release, enrolment, &[])
+    }
+
+    /// Like [`Self::enrol`], with more flags for `hundi run`.
+    pub(super) fn enrol_with(
+        &self,
+        name: &str,
+        release: Release,
+        enrolment: Enrolment,
+        flags: &[&str],
+    ) -> Device {
+        let (hundi, dir) = (release.programs().hundi, self.dir.with_file_name(name));
+        let command = |args: &[&str]| run_json::<Value>(&hundi, &dir, args).unwrap();
+        let address = own_address();
+        let mut args = run_args(Some(address));
+        args.extend(flags.iter().map(|flag| (*flag).to_owned()));
+        let uplink = match enrolment {
+            Enrolment::Init => {
+                let genesis = format!("--genesis={}", self.dir.join("genesis").display());
+                let keys = command(&["init", &genesis, &format!("--bank={}", self.number)]);
+                let account = format!("--account={}", self.open_account(name));
+                let sealing = format!("--sealing={}", text(&keys["sealing_key"]));
+                self.command(&["limit", text(&keys["author"]), "1000", &account, &sealing]);
+                let uplink = Uplink::new(self.mesh);
+                args.push(format!("--peers={}", uplink.road.from));
+                uplink
+            }
+            Enrolment::Join => {
+                let invited = self.command(&["invite", name, "--limit=1000", "--fund=5000"]);
+                self.public.set_open(true);
+                let joined = command(&["join", text(&invited["url"])]);
+                self.command(&["confirm", text(&joined["digits"])]);
+                Rc::clone(&self.public)
+            }
+        };
+        let name = format!("{name} ({release:?}, {enrolment:?})");
+        let device = Device { process: start(&hundi, &dir, &args), name, address, uplink };
+        device.wait_for("its limit", "/v1/balance", |balance| balance["left_minor"] == 100_000);
+        device
+    }
+}
+
+/// A TCP proxy to a gateway, which a test closes to take devices offline.
+struct Uplink {
+    road: Road,
+    is_open: Cell<bool>,
+}
+
+impl Uplink {
+    fn new(to: SocketAddr) -> Rc<Self> {
+        Rc::new(Self { road: Road::new(to).unwrap(), is_open: Cell::new(true) })
+    }
+
+    fn set_open(&self, is_open: bool) {
+        match (self.is_open.replace(is_open), is_open) {
+            (true, false) => self.road.close(),
+            (false, true) => self.road.reopen(),
+            _ => {}
+        }
+    }
+}
+
+pub(super) struct Device {
+    process: Process,
+    name: String,
+    address: SocketAddr,
+    uplink: Rc<Uplink>,
+}
+
+impl Device {
+    pub(super) fn author(&self) -> String {
+        text(&self.get("/v1/status")["author"]).to_owned()
+    }
+
+    /// Closes every link, and waits until none is left.
+    pub(super) fn disconnect(&self) {
+        self.post("/v1/reach", &json!({ "reach": [] }));
+        self.uplink.set_open(false);
+        self.wait_for("no links", "/v1/status", |status| status["links"] == 0);
+    }
+
+    /// Lets a disconnected device reach these neighbours and, if `is_online`, its gateway.
+    pub(super) fn connect(&self, is_online: bool, neighbours: &[&Self]) {
+        let reach: Vec<_> = neighbours.iter().map(|it| it.address).collect();
+        self.uplink.set_open(is_online);
+        self.post("/v1/reach", &json!({ "reach": reach }));
+    }
+
+    /// Signs a payment of 10.00 for a new request of `payee`.
+    pub(super) fn pay<'a>(&'a self, payee: &'a Self) -> Payment<'a> {
+        let request = json!({ "amount_minor": 1_000, "expires_s": 3_600 });
+        let uri = &payee.post("/v1/requests", &request)["uri"];
+        let id = self.post("/v1/payments", &json!({ "uri": uri }))["id"].clone();
+        Payment { payer: self, payee, id }
+    }
+
+    /// Polls `path` until the response is as expected, and returns it.
+    pub(super) fn wait_for(&self, what: &str, path: &str, holds: impl Fn(&Value) -> bool) -> Value {
+        let (took, seen) = wait_until(|| Ok(self.get(path)), holds).unwrap();
+        let Self { name, process, .. } = self;
+        assert!(took.is_some(), "{name} never had {what}: {seen}\n{}", tail(process.log()));
+        seen
+    }
+
+    fn get(&self, path: &str) -> Value {
+        self.process.client().patient().get(path).unwrap()
+    }
+
+    fn post(&self, path: &str, body: &Value) -> Value {
+        let response = self.process.client().patient().post(path, body);
+        response.unwrap_or_else(|error| panic!("{}: POST {path}: {error}", self.name))
+    }
+}
+
+pub(super) struct Payment<'a> {
+    payer: &'a Device,
+    payee: &'a Device,
+    id: Value,
+}
+
+impl Payment<'_> {
+    /// Waits until both parties' histories show this state, and returns the payee's row. Any other final state fails at once.
+    pub(super) fn expect(&self, state: &str) -> Value {
+        let row = |history: &Value| {
+            let mut rows = history["payments"].as_array().unwrap().iter();
+            rows.find(|row| row["id"] == self.id).cloned().unwrap_or_default()
+        };
+        let what = format!("the payment from {} to {} {state}", self.payer.name, self.payee.name);
+        let is_decided = |history: &Value| {
+            let row = row(history);
+            let is_pending = |seen| ["signed", "delivered", "received"].contains(&seen);
+            row["state"].as_str().is_some_and(|seen| seen == state || !is_pending(seen))
+        };
+        let [at_payee, _] = [self.payee, self.payer].map(|device| {
+            let row = row(&device.wait_for(&what, "/v1/history", is_decided));
+            assert_eq!(row["state"], state, "{} expected {what}: {row}", device.name);
+            row
+        });
+        at_payee
+    }
+}
+
+fn start(program: &Path, dir: &Path, args: &[String]) -> Process {
+    Process::start(program, dir, &dir.with_extension("log"), args).unwrap()
+}
+
+pub(super) fn text(value: &Value) -> &str {
+    value.as_str().unwrap()
+}
