@@ -51,6 +51,13 @@ fn old_scoped_devices_refuse_a_frozen_payer() {
     old_shops_refuse_a_frozen_payer(&["--scope-bits=16"], 0);
 }
 
+/// The previous release's session head cannot convey more than about 750 freezes.
+#[test]
+#[ignore = "compatibility: needs previous-release"]
+fn old_scoped_devices_refuse_one_of_901_frozen_payers() {
+    old_shops_refuse_a_frozen_payer(&["--scope-bits=16"], 900);
+}
+
 #[test]
 #[ignore = "compatibility: needs previous-release"]
 fn payments_settle_between_old_and_new_banks() {
