@@ -111,10 +111,7 @@ impl CardIssuer {
     }
 
     /// Lists the accounts whose cards may have changed since a time, each with the change's id.
-    pub(super) async fn changes_since(
-        &self,
-        since: u64,
-    ) -> Result<Vec<(Vec<u8>, [u8; 16])>, CardError> {
+    pub(super) async fn changes_since(&self, since: u64) -> Result<Vec<cards::Change>, CardError> {
         self.blocking(move |issuer| Ok(cards::changes_since(&*issuer.db, since)?)).await
     }
 

@@ -24,6 +24,9 @@ const CHANGES: Collection<[u8; 16]> = Collection::of("name card change");
 /// How long a change stays in the log. Gateways read it every few seconds.
 const CHANGE_SECONDS: u64 = 600;
 
+/// An entry of the change log: its id, and the account.
+pub(crate) type Change = (Vec<u8>, [u8; 16]);
+
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct StoredCard {
     /// The encoded item, in base64.
@@ -101,10 +104,7 @@ pub(crate) fn log_change(
     db.change(&statements).map(drop)
 }
 
-/// Lists the changes logged at or after `since` (Unix seconds), each with its id.
-pub(crate) fn changes_since(
-    db: &dyn Database,
-    since: u64,
-) -> Result<Vec<(Vec<u8>, [u8; 16])>, StoreError> {
+/// Lists the changes logged at or after `since` (Unix seconds).
+pub(crate) fn changes_since(db: &dyn Database, since: u64) -> Result<Vec<Change>, StoreError> {
     CHANGES.rest(db, &since.to_be_bytes())
 }
