@@ -112,7 +112,9 @@ export function useArrived({ payments, credits, isHeard, account }, at, go) {
   }, [lines[0], Boolean(lines[1])]);
   // Who has gone on does not find it again.
   useEffect(() => { if (at.screen !== "Home") change((all) => all.filter((it) => !isOver(it))); }, [at.visit]);
-  return { arrived: lines[0], received, seen };
+  // The payer's name may arrive after the payment.
+  const arrived = lines[0] && { ...lines[0], name: latest(payments ?? [], lines[0]).name };
+  return { arrived, received, seen };
 }
 
 /** Above any other screen, and above a sum that is being typed. It is pressed through: whoever types goes on. */
