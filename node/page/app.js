@@ -1,6 +1,7 @@
 // The wallet: what the device says, looked at again and again, and the screen that a person is at.
 
 import { html, render, useCallback, useEffect, useMemo, useState } from "/page/vendor/preact.js";
+import { useFreshness } from "/page/alerts.js";
 import { Toast, useArrived } from "/page/arrived.js";
 import { Ask, Collect, Poster } from "/page/ask.js";
 import { useClaims } from "/page/claims.js";
@@ -38,6 +39,8 @@ const NEWS_TOGETHER = 15;
 const SAME_PURCHASE_S = 600;
 /** So long a line may take to come, or to come back, before anybody reads that there is none; milliseconds. */
 const AWAY_AFTER = 3000;
+/** The same for a link that has rested to save mobile data, and is reopening. */
+const REOPEN_TIMEOUT_MS = 15_000;
 
 const Newcomer = lazyPart("/page/newcomer.js", "Newcomer");
 const SCREENS = { Ask, Asked, CheckReceipt, Collect, Confirm, Detail, Digits, Home, Lock, Online, Pay, People, Person, Poster, Refund, ShortCode, ShowReceipt, Taken, Village, Waiting, ...LAZY_SCREENS, ...platform.screens };
@@ -55,12 +58,12 @@ function beginning() {
 }
 
 /** Whether the bank has not been reached for a while. */
-function useAway(isSilent) {
+function useAway(isSilent, isReopening) {
   const [isAway, setAway] = useState(false);
   useEffect(() => {
-    const timer = setTimeout(() => setAway(isSilent), isSilent ? AWAY_AFTER : 0);
+    const timer = setTimeout(() => setAway(isSilent), !isSilent ? 0 : isReopening ? REOPEN_TIMEOUT_MS : AWAY_AFTER);
     return () => clearTimeout(timer);
-  }, [isSilent]);
+  }, [isSilent, isReopening]);
   return isAway;
 }
 
@@ -81,7 +84,8 @@ function Wallet() {
   }, []);
   const news = useArrived({ ...bank, payments: known?.payments }, at, go);
   const claims = useClaims(device.state === "open" && Boolean(known?.own?.joined));
-  const isAway = useAway(Boolean(known?.own) && !known.own.frozen && (!known.own.online || bank.isSilent));
+  const isAway = useAway(Boolean(known?.own) && !known.own.frozen && (!known.own.online || bank.isSilent), known?.own?.reopening);
+  const freshness = useFreshness(known?.alerts, Boolean(known?.own) && !isAway);
   const credits = useMemo(() => withVouchers(bank.credits, claims, known?.balance?.currency), [bank.credits, claims, known?.balance?.currency]);
   /** All payments, whichever way they went, the newest first. */
   const list = useMemo(() => [...(known?.payments ?? []).filter(isPayment), ...credits, ...(familyFeature?.approvedPayments(credits) ?? [])]
@@ -94,13 +98,13 @@ function Wallet() {
         setKnown({ own });
         return;
       }
-      const [balance, { payments }] = await Promise.all([ask("/v1/balance"), ask("/v1/history"), loadEssentials()]);
+      const [balance, { payments }, alerts] = await Promise.all([ask("/v1/balance"), ask("/v1/history"), ask("/v1/alerts").catch(() => {}), loadEssentials()]);
       balance.returning_minor = offlineFeature?.returning(payments);
       payments.push(...(await offlineFeature?.refreshKeys(own)) ?? []);
       tellApart(payments);
       // What has not changed is not looked through again.
       const said = JSON.stringify(payments);
-      setKnown((before) => ({ own, balance, said, payments: before?.said === said ? before.payments : payments }));
+      setKnown((before) => ({ own, balance, alerts, said, payments: before?.said === said ? before.payments : payments }));
       setProblem(null);
     } catch (refused) {
       setProblem(refused);
@@ -155,7 +159,7 @@ function Wallet() {
   const later = () => { setPutOff(true); go("Home"); };
   // The first screen keeps what is typed; all others begin anew with each visit.
   const key = at.screen === "Home" ? language : `${language} ${at.visit}`;
-  const all = { ...bank, ...known, ...news, ...at, route: at, list, family, claims, isAway, isNear: known.own?.boxes.length > 0, go, look, later };
+  const all = { ...bank, ...known, ...news, ...at, route: at, list, family, claims, freshness, isAway, isNear: known.own?.boxes.length > 0, go, look, later };
   return html`<${Toast} arrived=${Screen !== Home && !news.arrived?.stays && news.arrived} /><${Screen} key=${key} ...${all} />
     ${platform.Overlay && html`<${platform.Overlay} key="overlay" ...${all} />`}`;
 }

@@ -1,6 +1,7 @@
 // Getting paid: the code of a sale, the code on the wall, and reading the payer's screen.
 
 import { html, useEffect, useState } from "/page/vendor/preact.js";
+import { AlertsAge } from "/page/alerts.js";
 import { markTold } from "/page/arrived.js";
 import { isVoucher } from "/page/claims.js";
 import { Code, Copy, Problem, Scanner, isPayment } from "/page/codes.js";
@@ -32,7 +33,7 @@ function useOwn({ uri }) {
 const Scan = ({ go, kind = "do" }) => html`<button class=${kind} onClick=${() => go("Collect", { isForSale: true })}><${Icon} name="scan" />${say("scan-payer")}</button>`;
 
 /** The payee's code, until it is paid. */
-export function Ask({ own: phone, request, memo, whole, claims, payments, isAway, isNear, received, go }) {
+export function Ask({ own: phone, request, memo, whole, claims, payments, freshness, isAway, isNear, received, go }) {
   const own = useOwn(request);
   const come = payments.filter((it) => it.direction === "in" && pays(it, request) && it.state !== "delivered");
   // Of two who pay at the same moment one is refused, and the sale is paid.
@@ -62,6 +63,7 @@ export function Ask({ own: phone, request, memo, whole, claims, payments, isAway
         ${request.amount_minor ? html`<${Sum} minor=${request.amount_minor} currency=${request.currency} />` : html`<b>${say("any-sum")}</b>`}${memo && html`<p class="who">${memo}</p>`}
         <${PaidInPart} sale=${{ request, memo, whole }} claims=${claims} go=${go} /></div>
         <${Code} text=${tillLink(request.uri)} kind="request" /></div>
+      <${AlertsAge} freshness=${freshness} />
       <div role="status"><p class="lead">${say("hold")}</p><p class="soft small two-lines">${platform.requestHint?.(request, phone) ?? say(isAway && !isNear ? "hold-away" : "hold-online")}</p></div>
       <div class="links">${!request.amount_minor && html`<button class="text" onClick=${poster}>${say("poster")}</button>`}
         <${Copy} key=${request.uri} text=${tillLink(request.uri)} label=${say("copy")} /></div></div>
@@ -69,7 +71,7 @@ export function Ask({ own: phone, request, memo, whole, claims, payments, isAway
 }
 
 /** A code for the wall, which everybody may pay, as often as they like. Who passes by reads it in every language. */
-export function Poster({ own: phone, request, memo, go }) {
+export function Poster({ own: phone, request, memo, freshness, go }) {
   const own = useOwn(request);
   const [spoken, setSpoken] = useState([]);
   const [share, problem] = useShare();
@@ -85,6 +87,7 @@ export function Poster({ own: phone, request, memo, go }) {
     <div class="middle"><div class="bill"><div class="cover"><h1 class="name">${title}</h1><p>${own.name ? memo : memo && called(own)}</p></div>
         <${Code} text=${tillLink(request.uri)} kind="request" /><div class="lead">${inAll("poster-how")}</div>
         <div class="small">${inAll("poster-away")}${phone?.bank && html`<p><b>${phone.bank}</b></p>`}<p>${say("poster-until", { day: date(request.expires) })}</p></div></div>
+      <${AlertsAge} freshness=${freshness} />
       <button class="text" onClick=${() => go("Collect")}>${say("scan-payer")}</button><${Problem} text=${problem} /></div>
     <${Dock}><${Back} go=${go} /><button class="or" onClick=${send}>${say("poster-share")}</button><button class="do" onClick=${() => (platform.print ?? print)()}>${say("print")}</button></${Dock}></section>`;
 }
@@ -93,7 +96,7 @@ export function Poster({ own: phone, request, memo, go }) {
 const last = {};
 
 /** Reads a payment, or its receipt, off the other phone's screen. */
-export function Collect({ own, balance, payments, received, go, look, scanned, isPayer, slot, isForSale, addScanned }) {
+export function Collect({ own, balance, payments, freshness, received, go, look, scanned, isPayer, slot, isForSale, addScanned }) {
   const [part, setPart] = useState("");
   const [codes] = useState(new Set());
   const read = async (text) => {
@@ -131,6 +134,7 @@ export function Collect({ own, balance, payments, received, go, look, scanned, i
     return true;
   };
   return html`<section class="screen"><${Bar} title=${say("scan-payer")}><span class="soft small" role="status">${part}</span></${Bar}>
+    ${!isPayer && html`<${AlertsAge} freshness=${freshness} />`}
     <${Scanner} read=${read} begin=${say("scan-payer")} scanned=${scanned} start>
       <button class="or" onClick=${() => (openSale() && !isPayer ? go("Ask", openSale()) : go("Home"))}>${say("back")}</button></${Scanner}></section>`;
 }

@@ -25,7 +25,7 @@ const OF_COUNTER = 32;
 export function Detail({ payment: before, list, own, balance, isAway, isNear, isFresh, isSigned, searchSeconds, again, shown, go }) {
   const payment = latest(list, before);
   const { id, direction, kind, currency, amount_minor: minor, returned_minor: returned } = payment;
-  const { text, sure, ended, disputed } = sureness(payment);
+  const { text, sure, ended, disputed, pending } = sureness(payment);
   // Whoever was refused has to hear of it before the money is free again.
   const [given, setGiven] = useState(again || shown || (direction === "in" && ended));
   const [isSealed, setSealed] = useState(isSigned);
@@ -63,9 +63,10 @@ export function Detail({ payment: before, list, own, balance, isAway, isNear, is
   return html`<section class="screen"><${Bar} title=${time}><button class="text" onClick=${() => go("History")}>${say("history")}</button></${Bar}>
     <${Slip} name=${say(direction === "in" ? "from" : "to", { name: called(payment) })} seal=${called(payment)} about=${paidVia(payment)}>
       <div role="status" class="lines">${(ended || disputed) && html`<${Yet}>${sureness(payment).marks} ${ended ? text : say("under-review")}</${Yet}>`}
-        <${Sum} minor=${minor} currency=${currency} kind=${ended ? "gone" : ""} /><p>${kind === "refund" ? say("refund") : memoOf(payment)}</p>
+        ${pending && html`<${Yet}><${Icon} name="wait" />${say("not-returned")}</${Yet}>`}
+        <${Sum} minor=${minor} currency=${currency} kind=${ended ? "gone" : ""} /><p>${kind === "refund" ? !pending && say("refund") : memoOf(payment)}</p>
         ${!ended && html`<p>${!disputed && html`<${Marks} payment=${payment} /> `}${text} ${!id && sure && direction === "out" && kind === "payment" && say(payment.isOlder ? "paid-older" : "paid-online")}</p>`}
-        ${(ended || (direction === "in" && !sure && !disputed)) && html`<p class="soft">${why(payment)}</p>`}
+        ${(ended || (direction === "in" && !sure && !disputed && !pending)) && html`<p class="soft">${why(payment)}</p>`}
         ${returned > 0 && !ended && html`<p class="lead">${say("refund")}: ${money(returned, currency)}</p>`}</div>
       <${Problem} text=${problem} /></${Slip}>
     <div class="links">${canReturn && html`<button class="text" onClick=${() => go("Refund", { payment })}>${say("give-back")}</button>`}${receipt}${code}</div>
@@ -74,7 +75,7 @@ export function Detail({ payment: before, list, own, balance, isAway, isNear, is
 }
 
 /** Gives back all of a payment, or a part. What was returned before is that of the moment when it was opened: two taps return once. */
-export function Refund({ payment, account, settle, look, go }) {
+export function Refund({ payment, list, account, settle, look, go }) {
   const { id, ref, currency, returned_minor: before } = payment;
   const left = payment.amount_minor - before;
   const [text, setText] = useState((left / 10 ** decimals(currency)).toFixed(left % 10 ** decimals(currency) ? decimals(currency) : 0));
@@ -105,7 +106,7 @@ export function Refund({ payment, account, settle, look, go }) {
     unlock(minor).then(id ? byPhone : byBank).then((refund) => go("Detail", { payment: refund, isSigned: true }), failed);
   };
   return html`<section class="screen"><${Bar} title=${say("give-back")} />
-    <${Slip} name=${called(payment)} about=${say("has-paid", { sum: money(payment.amount_minor, currency), day: day(payment.time) })}>
+    <${Slip} name=${called(latest(list, payment))} about=${say("has-paid", { sum: money(payment.amount_minor, currency), day: day(payment.time) })}>
       <label>${say("how-much", { currency: sign(currency) })}<input class="large" inputmode="decimal" value=${text} onFocus=${(it) => it.target.select()} onInput=${(it) => setText(it.target.value)} /></label>
       <p class="soft small">${before > 0 ? `${say("refund")}: ${money(before, currency)}` : say("refund-part")}</p><${Problem} text=${wrong || problem} /></${Slip}>
     <${Dock}><button class="or" onClick=${() => go("Detail", { payment })}>${say("not-now")}</button>

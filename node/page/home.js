@@ -98,7 +98,7 @@ export function Home(all) {
     <div class="holds"><${Purse} ...${all} />${evening || (!types && html`<${Seal} name=${name} kind="sewn" />`)}</div></header>`;
   const isTold = arrived && !text;
   const told = isTold && html`<${Received} ...${all} name=${name}>${evening}</${Received}>`;
-  const waits = cards(all);
+  const waits = cards({ ...all, isTill: types });
   const status = platform.Status && html`<${platform.Status} ...${all} />`;
   const history = html`<button class="text" onClick=${() => go("History")}>${say("history")}</button>`;
   const groups = own && html`<button class="text aside" onClick=${() => go("Groups")}>${say("groups")}</button>`;

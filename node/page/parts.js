@@ -23,6 +23,8 @@ const ICONS = {
   family: "M3 11l9-8 9 8M5 10v10h14V10M10 20v-6h4v6",
   aliases: "M12 8.500a3.500 3.500 0 1 0 .01 0M15.500 8.500V13a2.750 2.750 0 0 0 5.500 0v-1a9 9 0 1 0-4 7.500",
   statements: "M4 20h16M7 16v-5M12 16V5M17 16V9",
+  list: "M9 6h11M9 12h11M9 18h11M4 6h.01M4 12h.01M4 18h.01",
+  warning: "M12 3l10 18H2zM12 10v4.500M12 17.800v.1",
   lock: "M5 11h14v10H5zM8 11V7a4 4 0 0 1 8 0v4",
 };
 
@@ -70,8 +72,9 @@ export const Yet = ({ children }) => html`<p class="yet">${children}</p>`;
 /** One payment in a list. `isDated` says its day, too. */
 export function Row({ payment, go, isDated }) {
   const { time, kind, direction, amount_minor: minor, returned_minor: returned, currency } = payment;
-  const isGone = sureness(payment).ended || returned >= minor;
-  const what = kind === "refund" ? say("refund") : returned > 0 ? `${say("refund")}: ${money(returned, currency)}` : memoOf(payment);
+  const { ended, pending } = sureness(payment);
+  const isGone = ended || returned >= minor;
+  const what = kind === "refund" ? say(pending ? "not-returned" : "refund") : returned > 0 ? `${say("refund")}: ${money(returned, currency)}` : memoOf(payment);
   return html`<button class="entry" onClick=${() => (payment.claim ? go("Taken", { id: payment.claim }) : payment.external ? go("ExternalReceipt", { id: payment.ref }) : go("Detail", { payment }))}><b class="initial" aria-hidden="true">${initial(called(payment))}</b>
     <span class="who">${called(payment)}</span><b class="much ${isGone ? "gone" : ""}">${direction === "in" ? "+" : "−"} ${money(minor, currency)}</b>
     <span class="who soft small">${[isDated ? shortDay(time) : clock(time), paidVia(payment), what].filter(Boolean).join(" · ")}</span><${Marks} payment=${payment} /></button>`;

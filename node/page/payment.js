@@ -6,6 +6,9 @@ import { date, has, say, sentence } from "/page/words.js";
 /** Money that the bank has not heard of is urgent so long before it is too late, seconds. */
 const URGENT_S = 3 * 86_400;
 
+/** The `claim_until` of an enrolment grant (serial 0), which never lapses. */
+const NEVER = 2 ** 32 - 1;
+
 /** Names that the bank has given to several of those whom this device has paid, or been paid by. */
 const shared = new Set();
 
@@ -66,6 +69,8 @@ export function sureness(payment) {
   if (state === "settled") return { marks: "●●●", sure: true, text: say(`settled-${side}`) };
   if (state === "held") return { marks: "◔", text: say(payment.review ? "review-held" : payment.hold ? "held" : "authorized", { day: date(payment.held_until) }) };
   if (state === "contested" || unsure) return { marks: "!", disputed: true, text: say("contested") };
+  // A lost phone can still sign such a refund after it has left the list of stopped phones. The bank rejects it.
+  if (state === "received" && side === "in" && payment.kind === "refund" && payment.claim_until === NEVER) return { marks: "◔", pending: true, text: say("refund-pending") };
   if (state === "received") {
     const marks = by ? "●●○" : "●○○";
     return { marks, sure: true, text: say(by ? "carried" : side === "in" && payment.kind === "refund" ? "received-back" : `received-${side}`, { name: called(payment), day: date(payment.claim_until) }) };

@@ -69,7 +69,7 @@ export function useShare() {
       ["row-from", paidVia(payment) || from], ["row-to", to], ["what-for", memoOf(payment)], ["row-when", `${date(time)}, ${clock(time)}`],
       ["row-state", sureness(payment).text], ["refund", returned > 0 && money(returned, currency)], ["row-bank", own?.bank], ["row-number", id.slice(0, 16)],
     ];
-    const title = sureness(payment).ended ? say("nothing") : say(kind === "refund" ? "refund" : "row-receipt");
+    const title = sureness(payment).ended ? say("nothing") : say(sureness(payment).pending ? "not-returned" : kind === "refund" ? "refund" : "row-receipt");
     return card(`hundi-${id.slice(0, 8)}`, { title, sum: money(payment.amount_minor, currency), rows: rows.map(([label, text]) => [say(label), text]) });
   };
   return [{ card, receipt }, problem];

@@ -68,16 +68,19 @@ function ofLimit({ expiry, left_minor: left }, own) {
   return [html`<${Card} key="limit" mark="!" text=${say(own.online ? "limit-expires-online" : "limit-expires", { day: weekday(expiry), time: clock(expiry) })} />`];
 }
 
+/** Warns that the list of stopped phones is out of date. */
+const ofAlerts = ({ text, advice } = {}) => (advice ? [html`<${Card} key="alerts" mark="!" text="${text} ${advice}" />`] : []);
+
 /** Every card, for a first screen that has room for only one. */
 export function Waiting(all) {
-  const waiting = cards(all);
+  const waiting = cards({ ...all, isTill: true });
   return html`<section class="screen"><${Bar} title=${say("waiting")} />
     <div class="body grows">${waiting.length > 0 ? waiting : html`<p class="soft">${say("waiting-none")}</p>`}</div>
     <${Dock}><${Back} go=${all.go} /></${Dock}></section>`;
 }
 
 /** All of them, the most pressing first. */
-export function cards({ own, account, balance, payments, claims, credits, requests, answered, go }) {
+export function cards({ own, account, balance, payments, claims, credits, requests, answered, freshness, isTill, go }) {
   const about = (payment) => ({ sum: money(payment.amount_minor, payment.currency), name: called(payment), day: payment.claim_until && date(payment.claim_until) });
   const card = (text, button, open, mark) => (payment) => html`<${Card} key=${payment.id ?? payment.key ?? payment.ref} name=${called(payment)} mark=${mark} text=${say(text, about(payment))}>
     <button class="or" onClick=${() => open(payment)}>${say(button)}</button></${Card}>`;
@@ -105,5 +108,6 @@ export function cards({ own, account, balance, payments, claims, credits, reques
     ...ofConsent(account && family().consent_requester, go),
     ...ofGroups(balance.currency, go),
     ...(own ? ofVillage(own, go) : []),
+    ...(isTill ? ofAlerts(freshness) : []),
   ];
 }

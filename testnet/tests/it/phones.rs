@@ -1,6 +1,7 @@
 //! Phones that are nothing but a page: they join with a paper, pay by way of their bank, and by codes without any network.
 //! Real browsers, a real gateway. They need `hundi-testnet page` first, as `testnet/test.sh` does it.
 
+mod alerts;
 mod aliases;
 mod app;
 mod dead_ends;

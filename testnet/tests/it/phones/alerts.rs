@@ -1,0 +1,77 @@
+//! What a payee sees of the list of stopped phones, and of refunds that the list cannot vouch for.
+
+use super::{ask, copied, keep, paste, pay};
+use hundi_testnet::harness::browser::{Driver, Window};
+use hundi_testnet::harness::counter::{Counter, PHONE};
+use serde_json::{Value, json};
+
+/// Sets the page's clock, relative to the real one.
+fn shift_clock(window: &Window<'_>, hours: i32) {
+    let script = format!(
+        "window.realNow ??= Date.now; Date.now = () => window.realNow() + {hours} * 3600000"
+    );
+    window.run(&script).unwrap();
+}
+
+#[test]
+#[ignore = "browser: needs chromium, page"]
+fn till_shows_age_of_alerts_and_warns_after_a_day() {
+    let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
+    ravi.press("Get paid").unwrap();
+    ravi.sees("Hold this to").unwrap();
+    ravi.sees("List of stopped phones: up to date").unwrap();
+    keep(&ravi, "alerts-current");
+    // Unlike a sale's code, this one outlasts the clock changes.
+    ravi.press("Make a code for the wall").unwrap();
+    ravi.sees("Scan, type the amount, pay").unwrap();
+    bank.close().unwrap();
+
+    for (hours, text) in [
+        (3, "List of stopped phones: as of 3 hours ago"),
+        (-48, "Check this device's date and time"),
+        (25, "The list of stopped phones is from 1 day ago. Connect to the internet"),
+    ] {
+        shift_clock(&ravi, hours);
+        ravi.sees(text).unwrap();
+    }
+    let fits = "return document.documentElement.scrollHeight <= innerHeight";
+    assert_eq!(ravi.run(fits).unwrap(), true);
+    keep(&ravi, "alerts-stale");
+
+    ravi.press("Back").unwrap();
+    ravi.sees("Pay somebody").unwrap();
+    ravi.sees("The list of stopped phones is from 1 day ago").unwrap();
+}
+
+#[test]
+#[ignore = "browser: needs chromium, page"]
+fn refund_under_enrolment_grant_is_pending_until_settled() {
+    let (mut bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    // Without money, the shop gets no spending grant.
+    let invitation = json!({ "name": "Ravi's Tea", "limit_minor": 100_000 });
+    let invited: Value = bank.client().post("/v1/invitations", &invitation).unwrap();
+    let ravi = driver.open(PHONE, false).unwrap();
+    ravi.go(invited["url"].as_str().unwrap()).unwrap();
+    bank.confirm(&ravi, |_| ()).unwrap();
+    ravi.sees("You have").unwrap();
+    let asha = bank.welcome(&driver, "Asha", false).unwrap();
+    bank.close().unwrap();
+
+    let code = bank.dir().join("code.png");
+    ask(&ravi, "12", "chai", &code);
+    pay(&asha, &code, "Pay ₹12");
+    ravi.press("Scan their screen").unwrap();
+    paste(&ravi, &copied(&asha));
+    asha.press("Done").unwrap();
+    for button in ["Next customer", "+ ₹12", "Give it back", "Give ₹12 back"] {
+        ravi.press(button).unwrap();
+    }
+    asha.press("Pay somebody").unwrap();
+    paste(&asha, &copied(&ravi));
+    asha.sees("Only the bank can confirm this refund").unwrap();
+    keep(&asha, "refund-pending");
+
+    bank.reopen().unwrap();
+    asha.sees("The bank has paid").unwrap();
+}
