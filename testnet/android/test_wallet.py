@@ -182,6 +182,39 @@ class Setup(WalletTest):
         notes = wait_for("a notification", lambda: [it for it in asha.phone.events() if "₹7" in str(it)])
         self.assertEqual([notes[0]["notify"][name] for name in ("language", "show", "speak")], ["hi", True, True])
 
+    def test_mobile_data_settings_are_saved_and_a_custom_budget_stays_on_offer(self) -> None:
+        phone = self.world.customer("Asha", metered=True)
+        phone.call("/v1/data-plan", {"budget_bytes_per_day": 1_500_000})
+        asha = self.app(phone)
+
+        def plan() -> tuple[int, bool]:
+            data = phone.call("/v1/data-plan")
+            return data["budget_bytes_per_day"], data["stay_connected"]
+
+        asha.press("Nobody nearby", "Mobile data")
+        asha.sees("up to 45\u00a0MB a month")
+        asha.check_layout("mobile-data")
+        asha.press("On Wi-Fi only", "Stay connected")
+        wait_for("both settings", lambda: plan() == (0, True))
+        asha.sees("up to 45\u00a0MB a month")
+        asha.press("Back")
+        asha.sees("Devices by Bluetooth")
+        asha.sees("On Wi-Fi only")
+
+    def test_an_open_wallet_reopens_a_resting_link(self) -> None:
+        asha = self.app(self.world.customer("Asha", metered=True))
+        asha.press("Nobody nearby")
+        asha.sees("connected")
+        asha.run(SET_HIDDEN, True)
+        asha.phone.set(foreground=False)
+        wait_for("the link to rest", lambda: not asha.phone.call("/v1/phone")["online"])
+        asha.run(RECORD_SCREENS)
+        asha.phone.set(foreground=True)
+        asha.run(SET_HIDDEN, False)
+        wait_for("the link to reopen", lambda: asha.phone.call("/v1/phone")["online"])
+        asha.sees("connected")
+        self.assertFalse(asha.has_shown("not reached"))
+
     def test_a_restricted_phone_says_why_it_has_no_limit(self) -> None:
         self.configure_bank('integrity_restrict = "root"')
         asha = self.app(self.world.phone("Asha", signals=["root"]))

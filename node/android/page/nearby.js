@@ -2,14 +2,15 @@
 
 import { html, useState } from "/page/vendor/preact.js";
 import { callHost } from "/page/bridge.js";
+import { MobileDataLink } from "/page/mobile-data.js";
 import { Back, Bar, Dock, Icon } from "/page/parts.js";
 import { preferences } from "/page/preferences.js";
 import { say } from "/page/words.js";
 
 /**
  * @typedef {{ bluetooth: boolean, bluetooth_peers: number, wifi_peers: number, problems: string[], integrity: string | null }} Mesh
- * @typedef {{ mesh: Mesh, carried: number, online: boolean, digits?: string }} Phone
- * @typedef {{ own: Phone, screen: string, go: import("../../page/platform.js").Go, look: () => Promise<void> }} ScreenProps
+ * @typedef {{ mesh: Mesh, carried: number, online: boolean, frozen: boolean, digits?: string }} Phone
+ * @typedef {{ own: Phone, screen: string, isAway: boolean, go: import("../../page/platform.js").Go, look: () => Promise<void> }} ScreenProps
  */
 
 /** @type {Record<string, string>} The button label of each problem that the owner can fix. */
@@ -66,20 +67,22 @@ export function ProblemCard({ code, look }) {
 }
 
 /** @param {ScreenProps} props */
-export function Nearby({ own: { mesh, carried, online }, go, look }) {
+export function Nearby({ own: { mesh, carried, online, frozen }, isAway, go, look }) {
   const problems = problemsOf(mesh);
   const facts = [
     ["nearby-bluetooth", mesh.bluetooth ? mesh.bluetooth_peers : say("off")],
     ["nearby-wifi", mesh.wifi_peers],
     ["nearby-carried", carried],
-    ["the-bank", say(online ? "nearby-online" : "nearby-offline")],
+    // On mobile data, the link rests while the wallet is closed and reopens with it.
+    ["the-bank", say(online ? "nearby-online" : isAway || frozen ? "nearby-offline" : "nearby-connecting")],
   ];
   return html`<section class="screen"><${Bar} title=${say("nearby")} />
     <div class="body grows">
       <div class="steps"><dl class="facts">${facts.map(([label, value]) => html`<dt>${say(label)}</dt><dd>${value}</dd>`)}</dl>
         <p class="soft small">${say("nearby-why")}</p></div>
       ${problems.map((code) => html`<${ProblemCard} key=${code} code=${code} look=${look} />`)}
-      ${problems.length === 0 && html`<p class="checked"><${Icon} name="tick" />${say("nearby-ready")}</p>`}</div>
+      ${problems.length === 0 && html`<p class="checked"><${Icon} name="tick" />${say("nearby-ready")}</p>`}
+      <${MobileDataLink} go=${go} /></div>
     <${Dock}><${Back} go=${go} /><button class="or" onClick=${() => go("SelfTest")}>${say("self-test")}</button></${Dock}></section>`;
 }
 

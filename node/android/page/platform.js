@@ -4,6 +4,7 @@ import { html, useEffect, useLayoutEffect } from "/page/vendor/preact.js";
 import { callHost } from "/page/bridge.js";
 import { hold, showCode } from "/page/display.js";
 import { share, speak, verify } from "/page/host.js";
+import { MobileData } from "/page/mobile-data.js";
 import { Nearby, Setup, Status } from "/page/nearby.js";
 import { bankNow } from "/page/payment.js";
 import { savePreferences } from "/page/preferences.js";
@@ -38,7 +39,7 @@ function Overlay({ own, screen, go }) {
 /** @type {import("../../page/platform.js").Platform} */
 export const platform = {
   isMeshNode: true,
-  screens: { Nearby, SelfTest, Setup },
+  screens: { MobileData, Nearby, SelfTest, Setup },
   Overlay,
   Status,
   Menu: ({ leads }) => leads("Nearby", say("nearby")),

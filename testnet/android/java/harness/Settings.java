@@ -25,6 +25,7 @@ public final class Settings {
             Map.entry("keystore", "tee"),
             Map.entry("wifi_network", "1"),
             Map.entry("default_network", "1"),
+            Map.entry("metered", "false"),
             Map.entry("signals", "[]"));
 
     private static final Map<String, String> FAULTS = Map.ofEntries(
