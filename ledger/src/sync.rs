@@ -245,6 +245,7 @@ pub struct Session {
     /// This side has asked for part of the peer's head, or could not decode it.
     has_head_differed: bool,
     is_head_abandoned: bool,
+    has_deferred_authors: bool,
 }
 
 impl Session {
@@ -276,6 +277,7 @@ impl Session {
             alerts: PendingAlerts::default(),
             has_head_differed: false,
             is_head_abandoned: false,
+            has_deferred_authors: false,
             keys: Keys::new(handshake_hash),
             others_items_left: config.others_items_max,
             initiator,
@@ -546,7 +548,8 @@ impl Session {
     /// Own authors go first.
     fn add_work(&mut self, work: Work, author: AuthorId) {
         if self.work.len() >= AUTHORS_KEPT_MAX {
-            return; // Left for another session.
+            self.has_deferred_authors = true;
+            return;
         }
         if self.config.own.contains(&author) {
             self.work.push_front(work);

@@ -139,6 +139,7 @@ fn device_routes() -> Routes<Arc<ApiState>> {
 fn router(shared: Arc<ApiState>) -> Router {
     let guarded = device_routes()
         .get("/v1/export", "Export mesh data as a file", mesh::export)
+        .get("/v1/export/volumes", "Export mesh data as length-prefixed files", mesh::export_volumes)
         .post("/v1/import", "Import an exported file", mesh::import)
         .tag("Authentication").post("/v1/page", "Create a single-use wallet login link", page::open)
         .behind(|all| {

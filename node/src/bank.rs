@@ -101,6 +101,11 @@ impl BankLink {
         self.uplinks().iter().any(|(_, uplink)| uplink.is_resting())
     }
 
+    /// Whether the link is down only because it has rested, and no connection has failed since.
+    pub fn is_reopening(&self) -> bool {
+        !self.is_online() && self.uplinks().iter().any(|(_, it)| it.is_resting() || it.is_waking())
+    }
+
     /// Whether the link to the bank closes when it is idle.
     pub fn saves_data(&self) -> bool {
         !self.connectivity.state().holds()
@@ -130,6 +135,7 @@ impl BankLink {
         data.payers_waiting = status.payers_waiting as u64;
         data.metered = state.plan.metered;
         data.is_metered = state.is_metered();
+        data.is_resting = self.is_resting();
         data.stay_connected = state.plan.stay_connected;
         Ok(data)
     }

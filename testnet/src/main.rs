@@ -157,6 +157,10 @@ enum Bench {
     ///
     /// Measures requests, idle load and a backup. Each bank has as many ended holds as customers.
     Scale(bench::scale::ScaleArgs),
+    /// Measure a phone's mobile data in a month, at banks of several sizes.
+    Mesh(bench::mesh::MeshArgs),
+    /// Compare payees' losses and settlement times on mixed releases, in the simulator.
+    Releases(bench::releases::ReleasesArgs),
     /// Measure gateway load with many connected clients.
     ///
     /// Uses 10,000 phones, 1,000 subscribers and one slow event consumer.
@@ -265,6 +269,10 @@ fn main() -> ExitCode {
             finish_bench(bench::settle::run(&args), &args.output)
         }
         Command::Bench { bench: Bench::Crowd(args) } => finish(args.json, bench::crowd::run(&args)),
+        Command::Bench { bench: Bench::Releases(args) } => {
+            finish(args.json, bench::releases::run(&args))
+        }
+        Command::Bench { bench: Bench::Mesh(args) } => finish(args.json, bench::mesh::run(&args)),
         Command::Bench { bench: Bench::Http(args) } => finish(args.json, bench::http::run(&args)),
         Command::Bench { bench: Bench::Scale(args) } => finish(args.json, bench::scale::run(&args)),
         Command::Bench { bench: Bench::Counter(args) } => {

@@ -32,6 +32,7 @@ pub mod partitions;
 mod people;
 mod radio;
 mod random;
+pub(crate) mod releases;
 pub mod replay;
 pub mod report;
 mod restore;

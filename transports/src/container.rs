@@ -115,6 +115,26 @@ pub fn encode<'a>(items: impl IntoIterator<Item = &'a [u8]>) -> Result<Vec<u8>, 
     Ok(bytes)
 }
 
+/// Like [`encode`], in as many files as the items need, in order.
+///
+/// # Errors
+/// When an item has an illegal length.
+pub fn encode_volumes(mut items: &[Vec<u8>]) -> Result<Vec<Vec<u8>>, EncodeError> {
+    let mut volumes = Vec::new();
+    while volumes.is_empty() || !items.is_empty() {
+        let mut bytes = HEADER_BYTES + TRAILER_BYTES;
+        let fits = |item: &&Vec<u8>| {
+            bytes += item.len() + ITEM_OVERHEAD_BYTES;
+            bytes <= FILE_BYTES_MAX
+        };
+        let count = items.iter().take(FILE_ITEMS_MAX).take_while(fits).count();
+        let (volume, rest) = items.split_at(count.max(1).min(items.len()));
+        volumes.push(encode(volume.iter().map(Vec::as_slice))?);
+        items = rest;
+    }
+    Ok(volumes)
+}
+
 /// Reads the bytes of a file as far as they are intact. Pure; also the entry point for fuzzing.
 ///
 /// # Errors
@@ -202,6 +222,17 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+
+    #[test]
+    fn items_beyond_one_file_continue_in_the_next_volume() {
+        let count = FILE_BYTES_MAX / ITEM_BYTES_MAX + 1;
+        let items: Vec<Vec<u8>> = (0..count).map(|at| vec![at as u8; ITEM_BYTES_MAX]).collect();
+        assert_eq!(encode(items.iter().map(Vec::as_slice)), Err(EncodeError::FileTooLong));
+        let volumes = encode_volumes(&items).unwrap();
+        assert_eq!(volumes.len(), 2);
+        assert!(volumes.iter().flat_map(|it| decode(it).unwrap().items).eq(items));
+        assert_eq!(encode_volumes(&[]).unwrap(), [encode([]).unwrap()]);
+    }
 
     fn items() -> impl Strategy<Value = Vec<Vec<u8>>> {
         proptest::collection::vec(proptest::collection::vec(any::<u8>(), 1..60), 0..12)

@@ -99,6 +99,11 @@ impl Session {
         self.is_head_abandoned && self.head_mode() == HeadMode::Evidence
     }
 
+    /// Whether too many authors were pending at once, so that some are left for another session.
+    pub fn has_deferred_authors(&self) -> bool {
+        self.has_deferred_authors
+    }
+
     /// Whether a session that ended in sync has also shown that this side lacks no alert.
     pub fn has_all_alerts(&self, replica: &Replica) -> bool {
         self.head_mode() == HeadMode::Alerts

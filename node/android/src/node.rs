@@ -152,7 +152,10 @@ impl Node {
         let before = std::mem::replace(&mut *lock(&self.shared.facts), facts.clone());
         if let Some(device) = self.device.lock().await.as_ref() {
             device.bank.set_platform(facts.metered, facts.foreground);
-            if !facts.has_same_networks(&before) {
+            // An owner who opens the wallet does not wait out the backoff of a metered network.
+            let is_cut_off = !device.bank.is_online() && !device.bank.is_reopening();
+            let is_opened = facts.foreground && !before.foreground;
+            if !facts.has_same_networks(&before) || is_opened && is_cut_off {
                 device.bank.reconnect();
             }
             if before.foreground && !facts.foreground {
@@ -174,6 +177,7 @@ impl Node {
         };
         let adapter = device.as_ref().and_then(|device| device.daemon.bluetooth());
         status["origin"] = json!(self.client.origin());
+        status["reopening"] = json!(device.as_ref().is_some_and(|it| it.bank.is_reopening()));
         status["mesh"] = json!({
             "bluetooth": matches!(adapter, Some(Adapter::On { .. })),
             "bluetooth_peers": self.shared.radio.nearby(),

@@ -69,8 +69,9 @@ pub(crate) fn of_history(history: &History) -> Vec<Notice> {
     let notice = |payment: &Payment| {
         let is_refused = payment.verdict.as_ref().is_some_and(|it| it.starts_with("Refused"));
         let is_failed = is_refused || matches!(&*payment.state, "refused" | "rejected" | "lapsed");
-        let is_accepted =
-            payment.state == "settled" || payment.state == "received" && !payment.unsure;
+        // An enrolment grant never lapses, so a lost key can sign refunds under it for ever.
+        let is_sure = !payment.unsure && payment.claim_until != u64::from(u32::MAX);
+        let is_accepted = payment.state == "settled" || payment.state == "received" && is_sure;
         let kind = match (payment.direction == "in", is_failed) {
             (true, true) => Kind::FailedIn,
             (false, true) => Kind::FailedOut,

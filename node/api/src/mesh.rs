@@ -148,6 +148,8 @@ pub struct DataUse {
     pub is_metered: bool,
     /// Whether the link to the bank stays open on a metered network.
     pub stay_connected: bool,
+    /// Whether that link is closed now to save data, and not because of a failure.
+    pub is_resting: bool,
 }
 
 /// Changes the given settings of [`DataUse`] (`POST /v1/data-plan`).

@@ -151,6 +151,9 @@ pub(crate) const FOLLOWED_PER_LINK_MAX: usize = 2 * WATCHED_MAX;
 /// Authors that all links to a gateway follow together, at about 200 bytes each.
 pub(crate) const FOLLOWED_MAX: usize = 1 << 20;
 
+/// Authors that a link may follow even then, so that a few peers cannot starve the others.
+pub(crate) const FOLLOWED_PER_LINK_MIN: usize = 64;
+
 /// Keys whose grants a device asks a gateway for on one link.
 pub(crate) const WATCHED_MAX: usize = VILLAGERS_MAX;
 

@@ -119,11 +119,15 @@ impl Engine {
             trust.certificates().map(|held| Key::Certificate(held.bank, held.number)).collect();
         for (id, subject) in &about.0 {
             let Some(author) = self.author(id, shelf) else { continue };
-            keys.extend(newer_grants(replica, author, None));
+            let grants = newer_grants(replica, author, None);
+            keys.extend(&grants);
             let is_entitled = subject.newest.as_ref().is_some_and(|(entry, header)| {
                 entitles(replica, author, header, author.entries().any(|it| it.id == *entry))
             });
             keys.extend(is_entitled.then_some(Key::Checkpoint(*id)));
+            // An alert's grant may have expired, and a node takes no evidence without it.
+            let alert = replica.alert(id).filter(|key| matches!(key, Key::Grant(..)));
+            keys.extend(alert.filter(|key| !grants.contains(key)));
             keys.extend([Key::Freeze(*id), Key::Proof(*id)]);
         }
         // The time comes last, so that nothing lapses before its outcome.

@@ -104,6 +104,17 @@ pub(super) async fn export(State(app): App) -> Result<File, ApiError> {
     Ok(File(file))
 }
 
+/// Each file follows its length, a little-endian `u64`.
+pub(super) async fn export_volumes(State(app): App) -> Result<File, ApiError> {
+    let volumes = container::encode_volumes(&app.daemon.items().await?);
+    let mut all = Vec::new();
+    for volume in volumes.map_err(ApiError::conflict)? {
+        all.extend((volume.len() as u64).to_le_bytes());
+        all.extend(volume);
+    }
+    Ok(File(all))
+}
+
 pub(super) async fn import(State(app): App, body: Bytes) -> Result<Json<Imported>, ApiError> {
     let contents = container::decode(&body).map_err(ApiError::input)?;
     let (mut new, mut known, mut refused) = (0, 0, 0);

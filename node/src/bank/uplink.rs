@@ -21,7 +21,14 @@ const METERED_RETRY_MAX: Duration = Duration::from_secs(120);
 /// Controls the task of one link. Dropping it closes the link.
 pub(super) struct Uplink {
     control: watch::Sender<()>,
-    is_resting: Arc<AtomicBool>,
+    rest: Arc<Rest>,
+}
+
+#[derive(Default)]
+struct Rest {
+    is_resting: AtomicBool,
+    /// The rest is over, and the first connection since has not ended or failed.
+    is_waking: AtomicBool,
 }
 
 impl Uplink {
@@ -31,21 +38,18 @@ impl Uplink {
         connectivity: Arc<Connectivity>,
         remote: Remote,
     ) -> Self {
-        let ((control, signal), is_resting) = (watch::channel(()), Arc::default());
-        tokio::spawn(run(
-            daemon,
-            membership,
-            connectivity,
-            remote,
-            signal,
-            Arc::clone(&is_resting),
-        ));
-        Self { control, is_resting }
+        let ((control, signal), rest) = (watch::channel(()), Arc::default());
+        tokio::spawn(run(daemon, membership, connectivity, remote, signal, Arc::clone(&rest)));
+        Self { control, rest }
     }
 
     /// Whether the link is closed to save data, and not because of a failure.
     pub(super) fn is_resting(&self) -> bool {
-        self.is_resting.load(Ordering::Relaxed)
+        self.rest.is_resting.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn is_waking(&self) -> bool {
+        self.rest.is_waking.load(Ordering::Relaxed)
     }
 
     /// Abandons the current connection or backoff, and connects at once if the link is needed.
@@ -60,7 +64,7 @@ async fn run(
     connectivity: Arc<Connectivity>,
     remote: Remote,
     mut signal: watch::Receiver<()>,
-    is_resting: Arc<AtomicBool>,
+    rest: Arc<Rest>,
 ) {
     let client = match &remote {
         Remote::Bank => membership.client.clone(),
@@ -76,7 +80,7 @@ async fn run(
                 () = async { while signal.changed().await.is_ok() {} } => return,
             }
         }
-        is_resting.store(false, Ordering::Relaxed);
+        rest.is_waking.store(rest.is_resting.swap(false, Ordering::Relaxed), Ordering::Relaxed);
         // A copy, so that the signal also ends the backoff below.
         let mut interrupt = signal.clone();
         let open = async {
@@ -101,7 +105,7 @@ async fn run(
                     };
                     daemon.run_uplink(Box::pin(socket.take_until(end)), remote.clone()).await;
                     if schedule.as_ref().is_some_and(Schedule::is_resting) {
-                        is_resting.store(true, Ordering::Relaxed);
+                        rest.is_resting.store(true, Ordering::Relaxed);
                         retry = RETRY_MIN;
                         continue;
                     }
@@ -116,6 +120,7 @@ async fn run(
                 }
             },
         }
+        rest.is_waking.store(false, Ordering::Relaxed);
         retry = match timeout(retry, signal.changed()).await {
             Ok(Ok(())) => RETRY_MIN,
             Ok(Err(_dropped)) => return,

@@ -2,7 +2,7 @@
 
 use anyhow::Context;
 use hundi_api::mesh::{Bluetooth, Imported, NodeStatus, Peer, Peers};
-use hundi_node::client::Client;
+use hundi_node::client::{Client, ClientError};
 use hundi_node::command_line::{EXIT_REFUSED, Failure, Report, limits_reached, paragraph};
 use hundi_transports::container;
 use serde_json::json;
@@ -75,19 +75,56 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
     Ok(Report::answered(shown, &whole))
 }
 
+/// Writes `FILE`, and `FILE.2` and so on if one file cannot hold everything.
 pub(super) fn export(client: &Client, file: &Path) -> Result<Report, Failure> {
-    let bytes = client.read("/v1/export")?;
-    let contents = container::decode(&bytes).context("the export").map_err(Failure::lacks)?;
-    let items = contents.items.iter().map(Vec::as_slice);
-    container::write_file(file, items)
-        .with_context(|| format!("cannot write {}", file.display()))
-        .map_err(Failure::lacks)?;
-    let count = contents.items.len();
-    let shown = format!(
-        "{count} items in {}: take the file to another device, and `import` it there\n",
-        file.display()
-    );
-    Ok(Report::new(shown, json!({ "file": file, "items": count, "bytes": bytes.len() })))
+    let mut all = Vec::new();
+    let volumes = match client.patient().download("/v1/export/volumes", &mut all) {
+        // A daemon of an earlier release.
+        Err(ClientError::Refused { status: 404, .. }) => {
+            all = client.read("/v1/export")?;
+            vec![all.as_slice()]
+        }
+        downloaded => {
+            downloaded?;
+            split_volumes(&all).context("the export is truncated").map_err(Failure::lacks)?
+        }
+    };
+    let (mut files, mut count) = (Vec::new(), 0);
+    for (number, volume) in (1..).zip(&volumes) {
+        let contents = container::decode(volume).context("the export").map_err(Failure::lacks)?;
+        let path =
+            if number == 1 { file.into() } else { file.with_added_extension(format!("{number}")) };
+        container::write_file(&path, contents.items.iter().map(Vec::as_slice))
+            .with_context(|| format!("cannot write {}", path.display()))
+            .map_err(Failure::lacks)?;
+        count += contents.items.len();
+        files.push(path);
+    }
+    let shown = match files.as_slice() {
+        [first, .., last] => format!(
+            "{count} items in {} files, {} to {}: keep them together, and `import` them in that order\n",
+            files.len(),
+            first.display(),
+            last.display()
+        ),
+        _ => format!(
+            "{count} items in {}: take the file to another device, and `import` it there\n",
+            file.display()
+        ),
+    };
+    let bytes: usize = volumes.iter().map(|volume| volume.len()).sum();
+    Ok(Report::new(shown, json!({ "file": file, "files": files, "items": count, "bytes": bytes })))
+}
+
+fn split_volumes(mut all: &[u8]) -> Option<Vec<&[u8]>> {
+    let mut volumes = Vec::new();
+    while !all.is_empty() {
+        let (length, rest) = all.split_first_chunk()?;
+        let (volume, rest) = rest.split_at_checked(u64::from_le_bytes(*length).try_into().ok()?)?;
+        volumes.push(volume);
+        all = rest;
+    }
+    Some(volumes)
 }
 
 pub(super) fn import(client: &Client, file: &Path) -> Result<Report, Failure> {

@@ -20,8 +20,8 @@ pub(super) fn describe(mesh: &Mesh) -> String {
         (
             "boxes     ",
             mesh.unknown_boxes,
-            "boxes that no account names, so idle villagers get no new limits through them. Run \
-             `hundi-gateway village ACCOUNT --box NAME` with the name on the box's poster",
+            "peers without an account that ask for their neighbours' limits, and get none. If one \
+             is a village's box, run `hundi-gateway village ACCOUNT --box NAME` for a villager",
         ),
     ];
     let warnings = warnings.into_iter().filter(|(_, count, _)| *count > 0);

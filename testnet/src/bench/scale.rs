@@ -1,7 +1,7 @@
 //! Checks that a gateway's costs do not grow with its bank. A small and a large bank run side by side and get the same requests
 //! in turn, so that a machine whose speed varies affects both alike.
 
-mod seed;
+pub(super) mod seed;
 mod usage;
 
 use super::counter::{self, Connection, Login, hundredths};

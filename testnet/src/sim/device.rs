@@ -8,7 +8,8 @@ use super::trace::Trace;
 use super::witness::OwnWrite;
 use hundi_engine::output::CloseReason;
 use hundi_engine::{
-    Acceptance, Answer, Config, Engine, EngineLoader, Event, Input, LinkId, Output, Payload,
+    Acceptance, Answer, Config, Control, Engine, EngineLoader, Event, Input, LinkId, Output,
+    Outputs, Payload,
 };
 use hundi_ledger::record::network::Network;
 use hundi_ledger::replica::Shelf;
@@ -85,6 +86,9 @@ pub(super) struct Device {
     pub(super) sends_early: bool,
     /// A read that fails is taken for one that finds nothing: another one.
     pub(super) ignores_read_errors: bool,
+    /// What the driver tells the engine before the first input of each life.
+    pub(super) at_start: Control,
+    is_new_life: bool,
     verifier: SharedVerifier,
 }
 
@@ -114,6 +118,8 @@ impl Device {
             written: Vec::new(),
             sends_early: false,
             ignores_read_errors: false,
+            at_start: Control::Budget { bytes_per_day: None },
+            is_new_life: false,
             verifier,
         }
     }
@@ -132,6 +138,7 @@ impl Device {
             return Err(StartFailed("a read failed".into()));
         }
         self.engine = Some(engine);
+        self.is_new_life = true;
         Ok(())
     }
 
@@ -185,17 +192,38 @@ impl Device {
 
     /// Hands one input over; what is to be carried out now, in order.
     pub(super) fn handle(&mut self, now_ms: u64, input: Input, trace: &mut Trace) -> Vec<Action> {
+        self.step(now_ms, trace, |engine, now, entropy, disk| {
+            engine.handle(now, entropy, input, disk)
+        })
+    }
+
+    /// Like [`Device::handle`], for an instruction about the mesh.
+    pub(super) fn control(&mut self, now_ms: u64, what: Control, trace: &mut Trace) -> Vec<Action> {
+        self.step(now_ms, trace, |engine, now, entropy, disk| {
+            engine.control(now, entropy, what, disk)
+        })
+    }
+
+    fn step(
+        &mut self,
+        now_ms: u64,
+        trace: &mut Trace,
+        call: impl FnOnce(&mut Engine, u64, [u8; 32], &Disk) -> Outputs,
+    ) -> Vec<Action> {
+        let mut ready = Vec::new();
+        if mem::take(&mut self.is_new_life) {
+            ready = self.control(now_ms, self.at_start.clone(), trace);
+        }
         let shown = self.clock.shows(now_ms);
         let entropy = self.entropy.bytes();
         let Some(engine) = &mut self.engine else { return Vec::new() };
         mem::swap(engine.verifier(), &mut self.verifier.borrow_mut());
-        let outputs = engine.handle(shown, entropy, input, &self.disk);
+        let outputs = call(engine, shown, entropy, &self.disk);
         mem::swap(engine.verifier(), &mut self.verifier.borrow_mut());
         trace.take(&outputs);
         if self.disk.failed_reads.get() > 0 && !self.ignores_read_errors && !self.failed {
             return vec![Action::Failed]; // Nothing that rests on it is carried out.
         }
-        let mut ready = Vec::new();
         for output in outputs {
             self.output(output, &mut ready, (now_ms, shown));
         }

@@ -80,6 +80,7 @@ impl World {
         for items in items.chunks(SUBMIT_ITEMS_MAX) {
             // A bank that is down takes nothing: the next look at everything brings it.
             self.ask_bank(bank, Input::Submit { items: items.to_vec() });
+            self.route_payments(site, bank, items);
         }
     }
 

@@ -28,6 +28,8 @@ pub(super) struct Link {
     pub(super) ends: [u32; 2],
     handshake_hash: [u8; 32],
     gossip: bool,
+    /// End 0 has reached its own bank over the internet.
+    is_uplink: bool,
     latency_ms: u64,
     bytes_per_s: u64,
     /// Whose engine has been told.
@@ -211,8 +213,17 @@ impl World {
         let id = self.air.next;
         let handshake_hash = self.air.dice.bytes();
         let (up, free_ms, since_ms) = ([false; 2], [0; 2], self.schedule.now_ms());
-        let link =
-            Link { ends, handshake_hash, gossip, latency_ms, bytes_per_s, up, free_ms, since_ms };
+        let link = Link {
+            ends,
+            handshake_hash,
+            gossip,
+            is_uplink: false,
+            latency_ms,
+            bytes_per_s,
+            up,
+            free_ms,
+            since_ms,
+        };
         self.air.links.insert(id, link);
         let [a, b] = ends;
         self.air.met.insert((a.min(b), a.max(b)), self.schedule.now_ms());
@@ -222,6 +233,14 @@ impl World {
         // The one that was called knows first: the answer to its handshake is on the way.
         self.schedule.after(latency_ms, Event::LinkUp { link: id, end: 1 });
         self.schedule.after(2 * latency_ms, Event::LinkUp { link: id, end: 0 });
+        id
+    }
+
+    /// Begins a link from a phone to a gateway over the internet.
+    pub(super) fn begin_uplink(&mut self, phone: u32, site: u32, latency_ms: u64) -> u64 {
+        let id = self.begin_link([phone, site], false, latency_ms, 250_000);
+        let is_own = self.nodes[site as usize].site == Some(phone % u32::from(self.scenario.banks));
+        self.air.links.entry(id).and_modify(|link| link.is_uplink = is_own);
         id
     }
 
@@ -235,6 +254,8 @@ impl World {
             true => LinkKind::Gossip,
             false => LinkKind::Mesh,
         };
+        let (other, is_uplink) = (link.other(node), link.is_uplink);
+        self.assign_role(node, id, other, is_uplink);
         let input = Input::LinkUp { link: LinkId(id), handshake_hash, initiator: end == 0, kind };
         self.input(node, input);
         self.scheme_on_link(node, id);
@@ -337,6 +358,11 @@ impl World {
         let node = link.ends[usize::from(end)];
         if self.is_swallowed(node, &bytes) {
             return;
+        }
+        if self.filters(node) {
+            // It forwards no gossip, and answers whoever hands in an entry.
+            let bytes = [&[TAG_ITEM], bytes.as_slice()].concat();
+            return self.input(node, Input::Message { link: LinkId(id), bytes });
         }
         let name = *blake3::hash(&bytes).as_bytes();
         let at = self.node(node);

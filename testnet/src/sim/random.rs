@@ -38,6 +38,10 @@ pub(super) enum Purpose {
     Cash(u32),
     /// What a bank's operator has and does.
     Operator(u32),
+    /// How many nodes are of the earlier release.
+    Releases,
+    /// Whether a node is.
+    Release(u32),
 }
 
 impl Purpose {
@@ -57,6 +61,8 @@ impl Purpose {
             Purpose::Ways => (11, 0),
             Purpose::Cash(number) => (12, number),
             Purpose::Operator(number) => (13, number),
+            Purpose::Releases => (14, 0),
+            Purpose::Release(number) => (15, number),
         };
         let [a, b, c, d] = u32::to_le_bytes(number);
         [tag, a, b, c, d]

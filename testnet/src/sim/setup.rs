@@ -14,6 +14,7 @@ use super::movement::{Habit, Mover};
 use super::people::{LIMIT, Wish};
 use super::radio::Air;
 use super::random::{Dice, Purpose};
+use super::releases::Releases;
 use super::report::Counters;
 use super::scenario::Scenario;
 use super::schedule::Schedule;
@@ -41,6 +42,15 @@ const PAGE_SCOPE_BITS: u8 = 64;
 impl World {
     /// The world of a seed at its first moment.
     pub(super) fn new(seed: u64, scenario: Scenario, canary: Option<Bug>) -> Result<Self> {
+        Self::with_releases(seed, scenario, canary, Releases::drawn(seed))
+    }
+
+    pub(super) fn with_releases(
+        seed: u64,
+        scenario: Scenario,
+        canary: Option<Bug>,
+        releases: Releases,
+    ) -> Result<Self> {
         let network = network(seed, scenario.banks);
         let movers = movers(seed, &scenario);
         let count = scenario.gateways + scenario.nodes;
@@ -74,7 +84,7 @@ impl World {
             stopped: false,
         };
         for node in 0..count {
-            world.add_node(node)?;
+            world.add_node(node, releases)?;
         }
         for number in 1..=world.scenario.banks {
             world.add_bank(BankNumber(number))?;
@@ -86,7 +96,7 @@ impl World {
         Ok(world)
     }
 
-    fn add_node(&mut self, node: u32) -> Result<()> {
+    fn add_node(&mut self, node: u32, releases: Releases) -> Result<()> {
         let scenario = &self.scenario;
         let phone = node.checked_sub(scenario.gateways);
         let behind = scenario.gateways + scenario.nodes - 1 - node;
@@ -108,6 +118,9 @@ impl World {
         let network = self.network.clone();
         let mut device =
             Device::new(self.seed, node, config, network, identity, Rc::clone(&self.verifier));
+        let site = phone.is_none().then_some(node % u32::from(self.scenario.banks));
+        let gateway_of = site.map(|bank| BankNumber(bank as u16 + 1));
+        device.at_start = releases.controls(self.seed, node, gateway_of);
         device.sends_early = self.canary == Some(Bug::SendsBeforePersist);
         device.ignores_read_errors = self.canary == Some(Bug::IgnoresReadErrors);
         device.disk.lies = self.canary == Some(Bug::LyingDisk);
@@ -126,7 +139,7 @@ impl World {
         }
         self.nodes.push(Node {
             device,
-            site: phone.is_none().then_some(node % u32::from(self.scenario.banks)),
+            site,
             customer: phone.map(customer),
             links: BTreeSet::new(),
             wishes: BTreeMap::new(),

@@ -2,6 +2,7 @@
 //! whom and at which moment. It watches when each node holds what it asks about.
 
 use super::people::Wish;
+use super::releases::Releases;
 use super::scenario::Scenario;
 use super::world::{Phase, World};
 use anyhow::{Result, ensure};
@@ -73,7 +74,7 @@ impl World {
     /// A world in which an experiment decides what happens: everybody is enrolled, nobody hears
     /// anybody, and nobody does anything.
     pub(super) fn staged(seed: u64, scenario: &Scenario) -> Result<Self> {
-        let mut world = Self::new(seed, scenario.clone(), None)?;
+        let mut world = Self::with_releases(seed, scenario.clone(), None, Releases::CURRENT)?;
         world.phase = Phase::Staged;
         world.stage = Some(Stage::default());
         Ok(world)

@@ -217,7 +217,7 @@ impl World {
                 Way::Alone => self.ways.between(10_000, 90_000),
                 _ => self.ways.between(30_000, 1_200_000),
             };
-            let link = self.begin_link([node, site], false, latency_ms, 250_000);
+            let link = self.begin_uplink(node, site, latency_ms);
             if !self.is_steady() {
                 self.schedule.after(lasts_ms, Event::LinkEnds { link });
             }

@@ -9,7 +9,9 @@ use super::{Link, Links};
 use crate::caps::Cap;
 use crate::control::{FullSync, LinkRole, MeshStatus};
 use crate::input::LinkId;
-use crate::limits::{ENROLMENT_ENTRY_AGE_S, FOLLOWED_MAX, FOLLOWED_PER_LINK_MAX, WATCHED_MAX};
+use crate::limits::{
+    ENROLMENT_ENTRY_AGE_S, FOLLOWED_MAX, FOLLOWED_PER_LINK_MAX, FOLLOWED_PER_LINK_MIN, WATCHED_MAX,
+};
 use crate::message::Watched;
 use crate::output::Payload;
 use crate::step::Step;
@@ -131,7 +133,8 @@ impl Links {
         let is_full = self.links.followers.len() >= FOLLOWED_MAX;
         let link = self.links.get_mut(&id).ok_or(())?;
         let before = link.follows.get(&author).copied();
-        if before.is_none() && (is_full || link.follows.len() >= FOLLOWED_PER_LINK_MAX) {
+        let most = if is_full { FOLLOWED_PER_LINK_MIN } else { FOLLOWED_PER_LINK_MAX };
+        if before.is_none() && link.follows.len() >= most {
             step.reached(Cap::FollowedAuthors);
             return Err(());
         }
@@ -181,6 +184,9 @@ impl Links {
     ) {
         let Some(link) = self.links.get_mut(&id) else { return };
         let room = WATCHED_MAX.saturating_sub(link.watches.len());
+        if watched.len() > room {
+            step.reached(Cap::FollowedAuthors);
+        }
         link.watches.extend(watched.iter().take(room));
         self.answer_watches(step, replica, id);
     }

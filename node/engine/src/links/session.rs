@@ -200,6 +200,9 @@ impl Links {
             step.reached(Cap::AlertSync);
             link.needs_whole_core = true;
         }
+        if link.session.as_ref().is_some_and(Session::has_deferred_authors) {
+            step.reached(Cap::SessionWork);
+        }
         link.alerts_sent = Some(replica.alerts_version());
         link.end_session();
         link.synced_value = in_sync.then(|| value(replica));

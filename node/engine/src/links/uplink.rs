@@ -4,6 +4,7 @@
 
 use super::carrier::payers;
 use super::{Link, Links};
+use crate::caps::Cap;
 use crate::control::LinkRole;
 use crate::input::LinkId;
 use crate::limits::{NEIGHBOURS_MAX, WATCH_AGAIN_S, WATCHED_MAX, WATCHED_PER_MESSAGE_MAX};
@@ -204,6 +205,9 @@ impl Links {
             let mut watched = Vec::new();
             for author in wanted.into_iter().filter(|it| Some(*it) != self.own) {
                 if link.carrying.watched.len() >= WATCHED_MAX {
+                    if !link.carrying.watched.contains(&author) {
+                        step.reached(Cap::FollowedAuthors);
+                    }
                     break;
                 }
                 if is_metered && !link.carrying.watched.contains(&author) {

@@ -5,8 +5,8 @@ use crate::bank::{Issuer, author, keys};
 use hundi_engine::ask;
 use hundi_engine::limits::OUTPUTS_MAX;
 use hundi_engine::{
-    Acceptance, Answer, Command, Config, Engine, EngineLoader, Event, Input, LinkId, Output,
-    Payload, Write,
+    Acceptance, Answer, Command, Config, Control, Engine, EngineLoader, Event, Input, LinkId,
+    Output, Outputs, Payload, Write,
 };
 use hundi_ledger::id::AuthorId;
 use hundi_ledger::record::item::Subject;
@@ -132,6 +132,8 @@ pub struct Device {
     pub calls: u64,
     /// Sends that the engine has asked for, durable or not.
     pub sends: usize,
+    /// Whether it is a gateway that filters its peers.
+    pub filters: bool,
 }
 
 impl Device {
@@ -155,6 +157,7 @@ impl Device {
             recording: None,
             calls: 0,
             sends: 0,
+            filters: false,
         }
     }
 
@@ -173,6 +176,16 @@ impl Device {
             let outputs = borsh::to_vec(&outputs).unwrap();
             calls.push(Call { now_ms, entropy, input: bytes, outputs, shelf });
         }
+        self.carry_out(now_ms, outputs);
+    }
+
+    pub fn control(&mut self, now_ms: u64, control: Control) {
+        self.filters |= matches!(control, Control::Filter { .. });
+        let outputs = self.engine.control(now_ms, [self.calls as u8; 32], control, &self.store);
+        self.carry_out(now_ms, outputs);
+    }
+
+    fn carry_out(&mut self, now_ms: u64, outputs: Outputs) {
         self.check(&outputs);
         for output in outputs {
             match output {

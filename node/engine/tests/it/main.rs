@@ -2,6 +2,7 @@
 //! told to, and links that can be cut.
 #![allow(clippy::unwrap_used, missing_docs, unreachable_pub)]
 
+mod alerts;
 mod bank;
 mod carried;
 mod chaos;
@@ -12,7 +13,9 @@ mod durability;
 mod evidence;
 mod foresee;
 mod forks;
+mod gateways;
 mod links;
+mod names;
 mod news;
 mod outcomes;
 mod parts;
@@ -20,5 +23,6 @@ mod payments;
 mod refunds;
 mod renewal;
 mod scopes;
+mod uplink;
 mod village;
 mod world;

@@ -3,21 +3,24 @@
 use crate::bank::{Issuer, START, amount, author, keys, sealing};
 use crate::device::{Device, Leaves, Store};
 use hundi_engine::ask;
-use hundi_engine::limits::RESIDENT_AUTHORS_MAX;
+use hundi_engine::control::{FullSync, LinkRole, MeshStatus};
+use hundi_engine::limits::{PUBLISH_ITEMS_MAX, RESIDENT_AUTHORS_MAX};
 use hundi_engine::output::{PayError, RefundError, RequestError};
 use hundi_engine::parcel::{Parcel, ParcelReceiver};
 use hundi_engine::wallet::{Balance, PaymentView};
-use hundi_engine::{Answer, Command, Config, Event, Input, LinkId, LinkKind};
+use hundi_engine::{Answer, Command, Config, Control, Event, Input, LinkId, LinkKind};
 use hundi_ledger::codec::{List, Text};
-use hundi_ledger::id::{AuthorId, Hash, Serial};
+use hundi_ledger::id::{AuthorId, BankNumber, Hash, Serial};
 use hundi_ledger::log::Log;
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::entry::{Entry, Header, Kind, body_hash};
-use hundi_ledger::record::item::Item;
+use hundi_ledger::record::item::{Item, Subject};
 use hundi_ledger::replica::Key;
 use hundi_ledger::request::PaymentRequest;
+use hundi_ledger::sign::SecretKey;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::ops::Range;
 
 /// The last tag of a message that every release knows.
 const TAG_KNOWN_LAST: u8 = 18;
@@ -143,6 +146,59 @@ impl World {
         self.add_relay_with(Config { intake: true, ..Config::default() })
     }
 
+    /// A gateway of this release, which sends each peer only what concerns it.
+    pub fn add_filtering_gateway(&mut self, bank: u16, full_sync: FullSync) -> usize {
+        let gateway = self.add_gateway();
+        self.control(gateway, Control::Filter { bank: BankNumber(bank), full_sync });
+        self.publish(gateway, vec![self.bank.bulletin(1, self.now())]);
+        gateway
+    }
+
+    pub fn control(&mut self, device: usize, control: Control) {
+        let now_ms = self.now_ms;
+        self.devices[device].control(now_ms, control);
+        self.collect(device);
+    }
+
+    /// Connects a device to its bank over the internet.
+    pub fn connect_uplink(&mut self, device: usize, gateway: usize) -> LinkId {
+        let link = LinkId(self.next + 1);
+        self.control(device, Control::Role { link, role: LinkRole::Uplink });
+        self.connect(device, gateway, Over::Bank)
+    }
+
+    /// One short connection to the bank. Returns the bytes that it took.
+    pub fn call_bank(&mut self, device: usize, gateway: usize) -> usize {
+        let (before, link) = (self.bytes, self.connect_uplink(device, gateway));
+        self.pass(5);
+        self.cut(link);
+        self.bytes - before
+    }
+
+    /// The authors of whom a device stores any record.
+    pub fn known(&self, device: usize) -> BTreeSet<AuthorId> {
+        let subjects = self.devices[device].store.items.keys().map(Key::subject);
+        let author = |subject| if let Subject::Author(it) = subject { Some(it) } else { None };
+        subjects.filter_map(author).collect()
+    }
+
+    pub fn mesh_status(&self, device: usize) -> MeshStatus {
+        self.devices[device].engine.mesh_status(self.now())
+    }
+
+    /// Tells a device of further customers, each with an enrolment and a limit.
+    pub fn add_customers(&mut self, device: usize, numbers: Range<u32>, is_frozen: bool) {
+        let records = |number: u32| {
+            let key = SecretKey::from_seed(blake3::hash(&number.to_le_bytes()).as_bytes());
+            let author = AuthorId { bank: BankNumber(1), key: key.public() };
+            let grant = |serial, limit| self.bank.grant(author, sealing(1), serial, limit);
+            let grants = [grant(0, 0), grant(1, 100)].map(|it| self.bank.granted(it));
+            grants.into_iter().chain(is_frozen.then(|| self.bank.freeze(author)))
+        };
+        let items: Vec<Vec<u8>> = numbers.flat_map(records).collect();
+        items.chunks(PUBLISH_ITEMS_MAX).for_each(|items| self.publish(device, items.to_vec()));
+    }
+
     pub fn add_relay_with(&mut self, config: Config) -> usize {
         let device = self.add_with(None, config, Store::default());
         self.publish(device, vec![self.bank.certificate()]);
@@ -184,11 +240,11 @@ impl World {
             match leaves {
                 Leaves::Frame { link, bytes } => {
                     let Some(wire) = self.wires.get(&link.0) else { continue };
+                    let to = if wire.ends[0] == from { wire.ends[1] } else { wire.ends[0] };
                     assert!(
-                        wire.is_post || bytes[0] <= TAG_KNOWN_LAST,
+                        wire.is_post || bytes[0] <= TAG_KNOWN_LAST || self.devices[to].filters,
                         "an earlier release hears of it"
                     );
-                    let to = if wire.ends[0] == from { wire.ends[1] } else { wire.ends[0] };
                     self.in_flight.push_back(InFlight::Frame { to, link, bytes });
                 }
                 Leaves::Gossip { bytes } => self.gossip(from, bytes),

@@ -22,17 +22,38 @@ const BATCH: usize = 50_000;
 /// One hold in so many is a redeemed sheet of vouchers. The others are captured payments.
 const SHEET_EVERY: u32 = 10;
 
-fn id(context: &str, number: u32) -> [u8; 16] {
+pub(in super::super) fn id(context: &str, number: u32) -> [u8; 16] {
     let hash = blake3::derive_key(context, &number.to_le_bytes());
     std::array::from_fn(|at| hash[at])
 }
 
-pub(super) fn customer(number: u32) -> CustomerId {
+pub(in super::super) fn customer(number: u32) -> CustomerId {
     CustomerId(id("customer", number))
 }
 
 /// Opens the accounts, and passes one sum from each to the next through a hold.
 pub(super) fn fill(dir: &Path, customers: u32) -> Result<()> {
+    let (amount, currency) = (Amount::new(100)?, Currency::new("INR")?);
+    let fund = Operation {
+        kind: OperationKind::Fund(customer(0)),
+        currency,
+        amount,
+        reference: id("fund", 0),
+    };
+    fill_with(dir, customers, |key, now| {
+        let holds = (0..customers).flat_map(move |number| {
+            ended_hold(number, customer((number + 1) % customers), (amount, currency), key, now)
+        });
+        [Input::Operate(fund)].into_iter().chain(holds)
+    })
+}
+
+/// Opens the accounts, then decides further inputs, which get the bank's sealing key and the time.
+pub(in super::super) fn fill_with<I: Iterator<Item = Input>>(
+    dir: &Path,
+    customers: u32,
+    more: impl FnOnce(SealingKey, u64) -> I,
+) -> Result<()> {
     let home = Home::open(dir)?;
     let (network, loaded) = (home.network()?, keys::load(&home)?);
     let (journal, register) = journal::open_with_db(
@@ -47,7 +68,7 @@ pub(super) fn fill(dir: &Path, customers: u32) -> Result<()> {
     let detached =
         Bank::restore(network, Profile::default(), &bank.snapshot(), EventHistory::default());
     let mut bank = detached.context("a bank reads its own snapshot")?;
-    let (amount, currency, now) = (Amount::new(100)?, Currency::new("INR")?, Clock::system().now());
+    let (currency, now) = (Currency::new("INR")?, Clock::system().now());
     let key = loaded.keys.sealing.first().context("the bank has a sealing key")?.public();
 
     let row =
@@ -56,27 +77,20 @@ pub(super) fn fill(dir: &Path, customers: u32) -> Result<()> {
     rows.sort_unstable_by_key(|(customer, _)| *customer);
     register.name(&rows)?;
 
-    let fund = Operation {
-        kind: OperationKind::Fund(customer(0)),
-        currency,
-        amount,
-        reference: id("fund", 0),
-    };
     let mut inputs = rows
         .into_iter()
         .map(|(customer, _)| Input::OpenCustomer { customer })
-        .chain([Input::Operate(fund)])
-        .chain((0..customers).flat_map(|number| {
-            ended_hold(number, customer((number + 1) % customers), (amount, currency), key, now)
-        }))
+        .chain(more(key, now))
         .peekable();
     while inputs.peek().is_some() {
         check_interrupted()?;
         journal.begin(bank.events())?;
         let mut unit = Unit::default();
         for input in inputs.by_ref().take(BATCH) {
-            // None of these inputs signs or draws anything.
-            unit.events.extend(bank.decide(now, [0; 32], input, &loaded.keys)?.events);
+            // None of these inputs draws anything.
+            let outputs = bank.decide(now, [0; 32], input, &loaded.keys)?;
+            unit.events.extend(outputs.events);
+            unit.records.extend(outputs.records);
         }
         tally.follow(&unit.events, &bank);
         journal.append(&unit)?;

@@ -89,6 +89,25 @@ impl World {
                 }
             }
         }
+        // No core crosses a filtering gateway or a small phone, so each side needs its own chain.
+        let is_whole = |node: &u32| {
+            let engine = self.nodes[*node as usize].device.engine.as_ref();
+            engine.is_some_and(|engine| engine.replica().scope().bits() == 0)
+        };
+        let (sites, phones): (Vec<u32>, Vec<u32>) =
+            honest.iter().copied().filter(is_whole).partition(|it| *it < self.scenario.gateways);
+        for pair in sites.windows(2).chain(phones.windows(2)) {
+            if linked.insert((pair[0], pair[1])) {
+                self.begin_link([pair[0], pair[1]], false, 10, 250_000);
+            }
+        }
+    }
+
+    /// Honest nodes with the same number must converge. A filtering gateway withholds from phones
+    /// what does not concern them.
+    pub(in super::super) fn component(&self, node: u32) -> u32 {
+        let is_filtered = (0..self.scenario.gateways).any(|site| self.filters(site));
+        u32::from(is_filtered && node < self.scenario.gateways)
     }
 
     /// What is not as it must be in the end, if anything is not.
@@ -100,11 +119,28 @@ impl World {
         if let Some(bank) = self.hosts.iter().position(|host| host.is_stopped()) {
             return Some((Invariant::NoLoss, format!("bank {bank} has stopped")));
         }
-        if let Some(what) = self.disagreement(&honest) {
+        let (sites, phones): (Vec<u32>, Vec<u32>) =
+            honest.iter().partition(|node| self.component(**node) > 0);
+        let disagreement = || self.disagreement(&sites).or_else(|| self.disagreement(&phones));
+        if let Some(what) = self.missing_alert(&honest).or_else(disagreement) {
             return Some(what);
         }
         let payments = self.truth.payments.iter();
         payments.filter_map(|(id, known)| self.unsettled(id, known)).next()
+    }
+
+    /// I6 across components: every node holds every live alert.
+    fn missing_alert(&self, honest: &[u32]) -> Option<(Invariant, String)> {
+        let alerts = |node: &u32| {
+            let replica = self.nodes[*node as usize].device.engine.as_ref()?.replica();
+            let evidence = replica.frozen().chain(replica.proven());
+            let live = evidence.filter(|author| replica.alert(author).next().is_some());
+            Some(live.copied().collect::<BTreeSet<AuthorId>>())
+        };
+        let first = honest.first()?;
+        let held = alerts(first);
+        let other = honest.iter().find(|node| alerts(node) != held)?;
+        Some((Invariant::Evidence, format!("nodes {first} and {other} hold other alerts")))
     }
 
     /// I1 and I6: one core and one opinion about who is proven.

@@ -119,7 +119,7 @@ impl World {
             for phone in visitors {
                 // The first gateway of a bank has its number.
                 let bank = phone % u32::from(self.scenario.banks);
-                self.begin_link([*phone, bank], false, 30, 250_000);
+                self.begin_uplink(*phone, bank, 30);
             }
             for minute in 1.. {
                 self.run_until(self.now_ms() + 60_000);

@@ -19,7 +19,8 @@ impl World {
         let nodes = honest().enumerate().filter_map(|(at, (number, node))| {
             self.witness.node(number, node, at.is_multiple_of(stride))
         });
-        let nodes = nodes.collect();
+        let mut nodes: Vec<NodeFacts> = nodes.collect();
+        nodes.iter_mut().for_each(|facts| facts.component = self.component(facts.node));
         self.witness.facts.moments.push(Moment { quiet, nodes });
     }
 }

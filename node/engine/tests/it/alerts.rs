@@ -1,0 +1,100 @@
+//! Freezes reach every shop, however many there are.
+
+use crate::bank::{START, author};
+use crate::world::{Over, World};
+use hundi_engine::control::FullSync;
+use hundi_engine::{Config, Control};
+
+/// More than the head of an earlier release can decode.
+const FROZEN: u32 = 1_100;
+
+fn add_page(world: &mut World, seed: u8) -> usize {
+    world.add_as(seed, 0, Config { scope_bits: 64, ..Config::default() })
+}
+
+fn bank_with_freezes(frozen: u32) -> (World, usize) {
+    let mut world = World::new();
+    let gateway = world.add_filtering_gateway(1, FullSync::Customers);
+    world.add_customers(gateway, 0..frozen, true);
+    world.publish(gateway, world.records(1, 0));
+    (world, gateway)
+}
+
+#[test]
+fn first_session_brings_every_freeze_and_later_ones_cost_only_the_difference() {
+    let (mut world, gateway) = bank_with_freezes(FROZEN);
+    let shop = add_page(&mut world, 1);
+    assert_eq!(world.mesh_status(shop).alerts_as_of, None);
+    world.call_bank(shop, gateway);
+    let status = world.mesh_status(shop);
+    assert_eq!((status.alerts, status.alerts_as_of), (FROZEN as usize, Some(START + 100)));
+    assert_eq!(status.limits_reached, []);
+
+    let unchanged = world.call_bank(shop, gateway);
+    assert!(unchanged < 1_000, "{unchanged} bytes");
+    world.add_customers(gateway, FROZEN..FROZEN + 1, true);
+    let one_more = world.call_bank(shop, gateway);
+    assert!(one_more < 4_000, "{one_more} bytes");
+
+    world.crash(shop);
+    let status = world.mesh_status(shop);
+    assert_eq!((status.alerts, status.alerts_as_of), (FROZEN as usize + 1, Some(START + 100)));
+}
+
+#[test]
+fn wallet_of_an_earlier_release_gets_every_freeze() {
+    let (mut world, gateway) = bank_with_freezes(FROZEN);
+    let shop = add_page(&mut world, 1);
+    world.control(shop, Control::EarlierRelease);
+    world.connect(shop, gateway, Over::Bank);
+    world.pass(5);
+    assert_eq!(world.mesh_status(shop).alerts, FROZEN as usize);
+}
+
+#[test]
+fn shop_learns_freezes_from_a_neighbour_and_refuses_the_stolen_phone() {
+    let (mut world, gateway) = bank_with_freezes(FROZEN);
+    let (neighbour, shop, thief) = (world.add(1, 0), add_page(&mut world, 2), world.add(3, 900));
+    world.publish(gateway, [world.records(3, 900), vec![world.bank.freeze(author(3))]].concat());
+    world.call_bank(neighbour, gateway);
+    world.meet(neighbour, shop, 5);
+    assert_eq!(world.mesh_status(shop).alerts, FROZEN as usize + 1);
+    let payment = world.offer_at_stall(thief, shop, 500);
+    assert_eq!(world.word(shop, &payment), "refused");
+}
+
+#[test]
+fn freeze_is_pushed_to_a_connected_shop_and_lapses_with_its_grant() {
+    let (mut world, gateway) = bank_with_freezes(0);
+    let shop = add_page(&mut world, 1);
+    let link = world.connect_uplink(shop, gateway);
+    world.run();
+    world.add_customers(gateway, 0..1, true);
+    world.run();
+    assert_eq!(world.mesh_status(shop).alerts, 1);
+
+    world.cut(link);
+    world.pass(9 * 86_400);
+    world.publish(gateway, vec![world.bank.bulletin(2, world.now())]);
+    let newcomer = add_page(&mut world, 2);
+    for device in [shop, newcomer] {
+        world.call_bank(device, gateway);
+        assert_eq!(world.mesh_status(device).alerts, 0);
+        assert_eq!(world.mesh_status(device).alerts_as_of, Some(START + 100 + 9 * 86_400));
+    }
+    assert_eq!(world.known(newcomer), [author(2)].into());
+}
+
+#[test]
+fn shop_does_not_claim_a_current_list_after_an_earlier_gateway_failed_to_send_it() {
+    let mut world = World::new();
+    let gateway = world.add_gateway();
+    world.control(gateway, Control::EarlierRelease);
+    world.publish(gateway, vec![world.bank.bulletin(1, world.now())]);
+    world.add_customers(gateway, 0..FROZEN, true);
+    let shop = add_page(&mut world, 1);
+    world.call_bank(shop, gateway);
+    let status = world.mesh_status(shop);
+    assert_eq!(status.alerts_as_of, None);
+    assert!(status.limits_reached.iter().any(|(limit, _)| *limit == "alert_sync"), "{status:?}");
+}

@@ -1,0 +1,154 @@
+//! What a gateway tells whom.
+
+use crate::bank::{ELSEWHERE, author};
+use crate::world::{Over, World};
+use hundi_engine::control::{FullSync, LinkRole};
+use hundi_engine::{Config, Control};
+use hundi_ledger::id::{BankNumber, Serial};
+use hundi_ledger::replica::Key;
+use hundi_ledger::sign::SecretKey;
+
+const OTHERS: usize = 20;
+/// The seed of the test bank's settle key.
+const SETTLE_SEED: u8 = 201;
+
+/// A bank with other customers, one of them frozen, and the customer with seed 1.
+fn bank(full_sync: FullSync) -> (World, usize) {
+    let mut world = World::new();
+    let gateway = world.add_filtering_gateway(1, full_sync);
+    world.add_customers(gateway, 0..1, true);
+    world.add_customers(gateway, 1..OTHERS as u32, false);
+    world.publish(gateway, world.records(1, 1_000));
+    (world, gateway)
+}
+
+#[test]
+fn only_exempt_peers_get_other_customers() {
+    use FullSync::{Anybody, Customers, Listed};
+    for (full_sync, is_customer, is_earlier, gets_all) in [
+        (Customers, false, false, false),
+        (Customers, false, true, false),
+        (Customers, true, false, false),
+        (Customers, true, true, true),
+        (Listed, true, true, false),
+        (Anybody, false, true, true),
+        (Anybody, false, false, true),
+    ] {
+        let case = format!("{full_sync:?}, customer {is_customer}, earlier {is_earlier}");
+        let (mut world, gateway) = bank(full_sync);
+        let peer = if is_customer { world.add(1, 0) } else { world.add_relay() };
+        if is_earlier {
+            world.control(peer, Control::EarlierRelease);
+        }
+        world.connect(peer, gateway, Over::Gossip);
+        world.pass(60);
+        // Neither sessions, pushes nor gossip may leak this one.
+        world.add_customers(gateway, 100..101, false);
+        world.pass(700);
+        let expected = if gets_all { OTHERS + 2 } else { 1 + usize::from(is_customer) };
+        assert_eq!(world.known(peer).len(), expected, "{case}");
+        let status = world.mesh_status(gateway);
+        assert_eq!(status.full_sync_peers, usize::from(gets_all), "{case}");
+        assert_eq!(status.earlier_peers_filtered, usize::from(is_earlier && !gets_all), "{case}");
+    }
+}
+
+#[test]
+fn wide_scope_earns_a_stranger_nothing() {
+    let (mut world, gateway) = bank(FullSync::Customers);
+    let stranger = world.add_as(9, 0, Config { scope_bits: 1, ..Config::default() });
+    world.connect(gateway, stranger, Over::Link);
+    world.pass(60);
+    assert_eq!(world.known(stranger).len(), 2, "itself and the frozen phone");
+}
+
+#[test]
+fn listed_archive_node_gets_everything() {
+    let (mut world, gateway) = bank(FullSync::Listed);
+    let archive = world.add_relay();
+    let link = world.connect(archive, gateway, Over::Gossip);
+    world.control(gateway, Control::Role { link, role: LinkRole::Listed });
+    world.pass(60);
+    world.add_customers(gateway, 100..101, false);
+    world.pass(60);
+    world.assert_converged();
+}
+
+#[test]
+fn gateway_gets_everything_only_after_proving_a_settle_key() {
+    for is_genuine in [true, false] {
+        let (mut world, gateway) = bank(FullSync::Listed);
+        let second = world.add_filtering_gateway(1, FullSync::Listed);
+        world.connect(second, gateway, Over::Gossip);
+        world.pass(5);
+        assert_eq!(world.known(second).len(), 1);
+        let key = SecretKey::from_seed(&[if is_genuine { SETTLE_SEED } else { 66 }; 32]);
+        let proofs = [gateway, second].map(|device| {
+            let [(link, challenge)] = world.devices[device].engine.gateway_challenges()[..] else {
+                panic!("one link awaits a proof");
+            };
+            let signature = key.sign(&challenge);
+            (device, Control::ProveGateway { link, certificate: 1, signature })
+        });
+        proofs.into_iter().for_each(|(device, proof)| world.control(device, proof));
+        world.pass(60);
+        assert_eq!(world.known(second).len(), if is_genuine { OTHERS + 1 } else { 1 });
+    }
+}
+
+#[test]
+fn payment_reaches_its_payee_at_another_bank_and_no_other_customer() {
+    let (mut world, gateway) = bank(FullSync::Listed);
+    let other = world.add_filtering_gateway(2, FullSync::Listed);
+    world.publish(other, [world.records(ELSEWHERE, 0), world.records(2, 0)].concat());
+    let link = world.connect(gateway, other, Over::Gossip);
+    for (device, bank) in [(gateway, 2), (other, 1)] {
+        world.control(device, Control::Role { link, role: LinkRole::Gateway(BankNumber(bank)) });
+    }
+    let (payer, payee, bystander) = (world.add(1, 1_000), world.add(ELSEWHERE, 0), world.add(2, 0));
+    for (device, gateway) in [(payer, gateway), (payee, other), (bystander, other)] {
+        world.connect_uplink(device, gateway);
+    }
+    world.pass(60);
+    let id = world.paid(payer, payee, 300);
+    let entry = world.devices[gateway].store.items[&Key::Entry(author(1), id)].clone();
+    world.control(gateway, Control::Deliver { payee: author(ELSEWHERE), entry });
+    world.run();
+    assert_eq!(world.word(payee, &id), "received");
+    world.decide(gateway, 1, id, hundi_ledger::record::checkpoint::Outcome::Settled);
+    world.pass(60);
+    assert_eq!(world.word(payee, &id), "settled");
+    assert!(!world.known(bystander).contains(&author(1)));
+}
+
+#[test]
+fn box_gets_idle_villagers_limits_once_the_bank_names_it() {
+    let (mut world, gateway) = bank(FullSync::Listed);
+    let config = Config { is_box: true, ..Config::default() };
+    let village_box = world.add_with(Some(200), config, Default::default());
+    world.publish(village_box, world.records(1, 0));
+    let link = world.connect(village_box, gateway, Over::Gossip);
+    world.pass(60);
+    let grant = Key::Grant(author(1), Serial(1));
+    assert!(!world.devices[village_box].store.items.contains_key(&grant));
+    assert_eq!(world.mesh_status(gateway).unknown_boxes, [(link, author(200))]);
+
+    world.control(gateway, Control::Role { link, role: LinkRole::VillageBox });
+    world.run();
+    assert!(world.devices[village_box].store.items.contains_key(&grant));
+    assert_eq!(world.known(village_box).len(), 2, "the villager and the frozen phone");
+    assert_eq!(world.mesh_status(gateway).unknown_boxes, []);
+}
+
+#[test]
+fn new_device_gets_its_first_grant_through_an_enrolled_neighbour() {
+    let (mut world, gateway) = bank(FullSync::Listed);
+    let (neighbour, newcomer) =
+        (world.add(1, 1_000), world.add_with(Some(5), Config::default(), Default::default()));
+    world.connect(newcomer, neighbour, Over::Link);
+    world.connect_uplink(neighbour, gateway);
+    world.pass(60);
+    world.publish(gateway, world.records(5, 700));
+    world.pass(60);
+    assert_eq!(world.balance(newcomer).in_parts.minor(), 700);
+}

@@ -1,0 +1,69 @@
+//! Payer and payee see each other's verified names, and nobody else does.
+
+use crate::bank::{author, sealing};
+use crate::world::{Over, World};
+use hundi_engine::{Config, Control};
+use hundi_ledger::codec::Text;
+
+const NAME: &str = "Asha Devi";
+
+fn card(world: &World, seed: u8) -> Vec<u8> {
+    let grant = world.bank.grant(author(seed), sealing(seed), 0, 0);
+    world.bank.granted(grant.card(1, 1, Some(Text::new(NAME).unwrap())))
+}
+
+fn stores_name(world: &World, device: usize) -> bool {
+    let store = &world.devices[device].store;
+    let mut values = store.items.values().chain(store.state.values());
+    values.any(|bytes| bytes.windows(NAME.len()).any(|it| it == NAME.as_bytes()))
+}
+
+#[test]
+fn payee_keeps_the_payers_name_and_neighbours_never_get_it() {
+    let mut world = World::new();
+    let (payer, payee, neighbour) = (world.add(1, 1_000), world.add(2, 0), world.add(3, 0));
+    let relay = world.add_relay();
+    world.publish(payer, vec![card(&world, 1)]);
+    for (a, b) in [(payer, payee), (payer, neighbour), (payee, neighbour), (payee, relay)] {
+        world.connect(a, b, Over::Gossip);
+    }
+    world.pass(5);
+    assert!(!stores_name(&world, payee));
+    let id = world.paid(payer, payee, 100);
+    world.pass(600);
+    world.assert_converged();
+    world.crash(payee);
+    assert_eq!(world.view(payee, &id).name.as_deref(), Some(NAME));
+    assert!(!stores_name(&world, neighbour) && !stores_name(&world, relay));
+}
+
+#[test]
+fn box_passes_the_payers_name_without_reading_it() {
+    let mut world = World::new();
+    let village_box = world.add_as(200, 0, Config { is_box: true, ..Config::default() });
+    let [payer, payee] = [1, 2].map(|seed| {
+        world.publish(village_box, world.records(seed, 1_000));
+        let page = world.add_as(seed, 1_000, Config { scope_bits: 64, ..Config::default() });
+        world.connect(page, village_box, Over::Post);
+        page
+    });
+    world.publish(payer, vec![card(&world, 1)]);
+    world.run();
+    let id = world.paid(payer, payee, 100);
+    world.pass(5);
+    assert_eq!(world.view(payee, &id).name.as_deref(), Some(NAME));
+    assert!(!stores_name(&world, village_box));
+}
+
+#[test]
+fn named_grant_of_an_earlier_release_is_forgotten_on_erasure() {
+    let mut world = World::new();
+    let gateway = world.add_gateway();
+    let mut grant = world.bank.grant(author(1), sealing(1), 1, 100);
+    grant.display_name = Some(Text::new(NAME).unwrap());
+    world.publish(gateway, [world.records(1, 0), vec![world.bank.granted(grant)]].concat());
+    assert!(stores_name(&world, gateway));
+    world.control(gateway, Control::ForgetNames { authors: vec![author(1)] });
+    assert!(!stores_name(&world, gateway));
+    assert_eq!(world.known(gateway), [author(1)].into());
+}

@@ -1,0 +1,128 @@
+//! What a phone sends and receives over mobile data.
+
+use crate::bank::author;
+use crate::world::World;
+use hundi_engine::Control;
+use hundi_engine::control::{FullSync, UplinkDemand};
+use hundi_ledger::id::Hash;
+use hundi_ledger::record::checkpoint::Outcome;
+use std::ops::Range;
+
+const CARRIER: u8 = 1;
+const SHOP: u8 = 2;
+const PAYERS: Range<u8> = 10..30;
+
+/// A market that is offline. Each payer has paid the shop, and the carrier has met the shop.
+fn market() -> (World, [usize; 3], Vec<Hash>) {
+    let mut world = World::new();
+    let gateway = world.add_filtering_gateway(1, FullSync::Listed);
+    for seed in PAYERS.chain([CARRIER, SHOP]) {
+        world.publish(gateway, world.records(seed, 1_000));
+    }
+    let (carrier, shop) = (world.add(CARRIER, 1_000), world.add(SHOP, 1_000));
+    let pay = |seed| {
+        let payer = world.add(seed, 1_000);
+        let id = world.pay_at_stall(payer, shop, 100);
+        world.meet(payer, shop, 1);
+        id
+    };
+    let payments = PAYERS.map(pay).collect();
+    world.meet(carrier, shop, 5);
+    (world, [gateway, carrier, shop], payments)
+}
+
+fn set_budget(world: &mut World, device: usize, bytes_per_day: Option<u32>) {
+    world.control(device, Control::Budget { bytes_per_day });
+}
+
+fn demand(world: &World, device: usize) -> Option<UplinkDemand> {
+    world.devices[device].engine.uplink_demand(world.now())
+}
+
+#[test]
+fn first_sync_does_not_grow_with_the_bank() {
+    let bytes = [10, 400].map(|customers| {
+        let mut world = World::new();
+        let gateway = world.add_filtering_gateway(1, FullSync::Customers);
+        world.add_customers(gateway, 0..customers, false);
+        world.publish(gateway, world.records(1, 1_000));
+        let phone = world.add(1, 0);
+        let bytes = world.call_bank(phone, gateway);
+        assert_eq!(world.balance(phone).in_parts.minor(), 1_000);
+        assert_eq!(world.known(phone), [author(1)].into());
+        bytes
+    });
+    assert_eq!(bytes[0], bytes[1]);
+}
+
+#[test]
+fn carrier_hands_in_strangers_payments_and_brings_the_outcomes_back() {
+    let (mut world, [gateway, carrier, shop], payments) = market();
+    assert_eq!(demand(&world, carrier), Some(UplinkDemand::Others));
+    world.call_bank(carrier, gateway);
+    assert_eq!(world.told(gateway), payments.iter().copied().collect());
+    assert_eq!(demand(&world, carrier), None);
+
+    // The bank decides after the link has closed, so the carrier has to ask again.
+    for (seed, id) in PAYERS.zip(&payments) {
+        world.decide(gateway, seed, *id, Outcome::Settled);
+    }
+    world.call_bank(carrier, gateway);
+    world.meet(carrier, shop, 5);
+    assert!(payments.iter().all(|id| world.word(shop, id) == "settled"));
+}
+
+#[test]
+fn budget_defers_strangers_payments_to_the_next_days() {
+    const BUDGET: u32 = 12_000;
+    let (mut world, [gateway, carrier, _], payments) = market();
+    set_budget(&mut world, carrier, Some(BUDGET));
+    for _ in PAYERS {
+        world.call_bank(carrier, gateway);
+    }
+    let (carried, status) = (world.told(gateway).len(), world.mesh_status(carrier));
+    assert!((1..payments.len()).contains(&carried), "{carried}");
+    assert!((BUDGET / 2..=BUDGET).contains(&status.carried_bytes), "{status:?}");
+    assert!(status.payers_waiting > 0 && status.limits_reached[0].0 == "carry_budget");
+    assert_eq!(demand(&world, carrier), None);
+
+    world.crash(carrier);
+    set_budget(&mut world, carrier, Some(BUDGET));
+    assert_eq!(world.mesh_status(carrier).carried_bytes, status.carried_bytes);
+    world.pass(86_400);
+    assert_eq!(demand(&world, carrier), Some(UplinkDemand::Others));
+    world.call_bank(carrier, gateway);
+    assert!(world.told(gateway).len() > carried);
+}
+
+#[test]
+fn wifi_only_still_sends_own_payments() {
+    let (mut world, [gateway, carrier, shop], payments) = market();
+    set_budget(&mut world, carrier, Some(0));
+    assert_eq!(demand(&world, carrier), None);
+    let payer = world.add(40, 1_000);
+    world.publish(gateway, world.records(40, 1_000));
+    let own = [world.pay_at_stall(carrier, shop, 50), world.pay_at_stall(payer, carrier, 60)];
+    assert_eq!(demand(&world, carrier), Some(UplinkDemand::Own));
+    world.call_bank(carrier, gateway);
+    assert_eq!(world.told(gateway), own.into());
+    assert_eq!(world.mesh_status(carrier).carried_bytes, 0);
+
+    set_budget(&mut world, carrier, None);
+    world.call_bank(carrier, gateway);
+    assert_eq!(world.told(gateway).len(), payments.len() + own.len());
+}
+
+#[test]
+fn carrier_of_either_release_delivers_to_a_gateway_of_the_other() {
+    for is_gateway_earlier in [true, false] {
+        let (mut world, [mut gateway, carrier, _], payments) = market();
+        if is_gateway_earlier {
+            gateway = world.add_gateway();
+            PAYERS.for_each(|seed| world.publish(gateway, world.records(seed, 1_000)));
+        }
+        world.control(if is_gateway_earlier { gateway } else { carrier }, Control::EarlierRelease);
+        world.call_bank(carrier, gateway);
+        assert_eq!(world.told(gateway), payments.into_iter().collect());
+    }
+}

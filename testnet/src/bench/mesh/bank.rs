@@ -1,0 +1,77 @@
+//! A seeded gateway. It runs in this process, because only there can its clock be advanced.
+
+use super::meter::Meter;
+use super::{LIMIT_MINOR, customers, until};
+use crate::bench::counter;
+use anyhow::{Context, Result};
+use hundi_gateway::app::build_with_clock;
+use hundi_gateway::base::clock::Clock;
+use hundi_gateway::config::{Config, PublicListener};
+use hundi_node::client::Client;
+use hundi_node::home::Home;
+use serde_json::{Value, json};
+use std::future::pending;
+use std::net::{SocketAddr, TcpListener};
+use tempfile::TempDir;
+use tokio::runtime::Runtime;
+
+pub(super) struct Bank {
+    pub(super) staff: Client,
+    pub(super) public: SocketAddr,
+    /// The proxy at the bank's public URL, which only the app uses.
+    pub(super) origin: Meter,
+    _runtime: Runtime,
+    pub(super) dir: TempDir,
+}
+
+impl Bank {
+    pub(super) fn start(customers: u32) -> Result<Self> {
+        let dir = tempfile::tempdir()?;
+        let home = dir.path().join("bank");
+        counter::open(dir.path(), &home)?.0.stop()?;
+        customers::seed(&home, customers)?;
+        let public = TcpListener::bind("127.0.0.1:0")?.local_addr()?;
+        let (origin, home) = (Meter::start(public)?, Home::open(&home)?);
+        let (url, page) = (Some(format!("http://{}", origin.address)), dir.path().join("page"));
+        let people = Some(PublicListener { address: public, url, page });
+        let config = Config { people, ..Config::new(home.clone()) };
+        let runtime = Runtime::new()?;
+        let gateway = runtime.block_on(build_with_clock(config, Clock::movable()))?;
+        runtime.spawn(gateway.run(pending()));
+        let staff = Client::find(&home)?.patient();
+        let bank = Self { staff, public, origin, _runtime: runtime, dir };
+        let live = u64::from(customers::frozen_recently(customers));
+        until("the gateway has published its records", || {
+            std::thread::sleep(std::time::Duration::from_secs(1));
+            let status: Value = bank.staff.get("/v1/status")?;
+            let frozen = status["frozen"].as_array().map_or(0, Vec::len) as u64;
+            Ok(status["authors"] == customers
+                && frozen == live + u64::from(customers::frozen_long_ago(customers))
+                && status["mesh"]["alerts"] == live)
+        })?;
+        Ok(bank)
+    }
+
+    pub(super) fn url(&self) -> String {
+        format!("http://{}", self.origin.address)
+    }
+
+    pub(super) fn advance(&self, seconds: u32) -> Result<()> {
+        self.staff.post::<Value>("/v1/clock/advance", &json!({ "seconds": seconds }))?;
+        Ok(())
+    }
+
+    /// Invites a new customer. Returns the invitation's code.
+    pub(super) fn invite(&self, name: &str) -> Result<String> {
+        let terms =
+            json!({ "name": name, "limit_minor": LIMIT_MINOR, "fund_minor": 5 * LIMIT_MINOR });
+        let invitation: Value = self.staff.post("/v1/invitations", &terms)?;
+        let code = invitation["url"].as_str().and_then(|url| url.split_once("#join="));
+        Ok(code.context("an invitation has a link")?.1.to_owned())
+    }
+
+    pub(super) fn confirm(&self, digits: &Value) -> Result<()> {
+        self.staff.post::<Value>("/v1/invitations/confirm", &json!({ "digits": digits }))?;
+        Ok(())
+    }
+}

@@ -1,0 +1,121 @@
+//! The bank's other customers. All have a phone with a limit, and a tenth of the phones are frozen
+//! each year. The first customers are the active ones, and freezes are taken from the last.
+
+use super::bank::Bank;
+use super::{LIMIT_MINOR, SLOTS_PER_DAY, SLOTS_PER_PAYMENT};
+use crate::bench::counter;
+use crate::bench::scale::seed::{customer, fill_with, id};
+use anyhow::{Context, Result, ensure};
+use hundi_journal::input::{GrantTerms, Input, Operation, OperationKind};
+use hundi_ledger::record::freeze::FreezeReason;
+use hundi_ledger::seal::SealingSecret;
+use hundi_ledger::sign::SecretKey;
+use hundi_people::{BANK, Payee, Person, amount, rupees};
+use hundi_transports::container;
+use serde_json::{Value, json};
+use std::path::Path;
+
+const EXPIRY_DAYS: u32 = 3;
+/// A freeze is live until its author's grant has expired and its claims have ended.
+const ALERT_DAYS: u32 = EXPIRY_DAYS + 7;
+/// Days after which all phones would have been frozen.
+const PHONE_DAYS: u32 = 3_650;
+
+/// Phones that were frozen during the past year and whose limits have lapsed.
+pub(super) fn frozen_long_ago(customers: u32) -> u32 {
+    customers / 10
+}
+
+pub(super) fn frozen_recently(customers: u32) -> u32 {
+    (customers * ALERT_DAYS).div_ceil(PHONE_DAYS)
+}
+
+/// Fills the stopped gateway's books.
+pub(super) fn seed(home: &Path, customers: u32) -> Result<()> {
+    let inputs = move |number: u32| {
+        let (seed, customer) = (counter::seed(number as usize), customer(number));
+        let key = SecretKey::from_seed(&seed).public();
+        let sealing = SealingSecret::from_bytes(&seed).public();
+        let fund = Operation {
+            kind: OperationKind::Fund(customer),
+            currency: rupees(),
+            amount: amount(20 * LIMIT_MINOR),
+            reference: id("fund", number),
+        };
+        let terms = GrantTerms::prefunded(amount(LIMIT_MINOR));
+        let terms = GrantTerms { expiry_seconds: EXPIRY_DAYS * 86_400, ..terms };
+        let from_last = customers - 1 - number;
+        let is_frozen = from_last < frozen_long_ago(customers) + frozen_recently(customers);
+        let has_limit = from_last >= frozen_long_ago(customers);
+        let enrol = Input::Enrol { customer, key, sealing, currency: rupees(), display_name: None };
+        [Input::Operate(fund), enrol]
+            .into_iter()
+            .chain(has_limit.then_some(Input::IssueGrant { author: key, terms }))
+            .chain(is_frozen.then_some(Input::Freeze { author: key, reason: FreezeReason::Lost }))
+    };
+    fill_with(home, customers, |_, _| (0..customers).flat_map(inputs))
+}
+
+pub(super) struct Customers {
+    count: u32,
+    /// Each with the serial of its newest grant.
+    active: Vec<(Person, u16)>,
+    /// Phones frozen since the start.
+    frozen: u32,
+}
+
+impl Customers {
+    pub(super) fn new(bank: &Bank, count: u32, active_max: u32) -> Result<Self> {
+        let status: Value = bank.staff.get("/v1/status")?;
+        let numbers = 0..active_max.min(count * 4 / 5) as usize;
+        let active = numbers.map(|number| Ok((counter::person(&status, number)?, 1)));
+        Ok(Self { count, active: active.collect::<Result<_>>()?, frozen: 0 })
+    }
+
+    pub(super) fn active(&self) -> u32 {
+        self.active.len() as u32
+    }
+
+    pub(super) fn freezes_live(&self) -> u64 {
+        (frozen_recently(self.count) + self.frozen).into()
+    }
+
+    /// Does what is due in one half hour.
+    pub(super) fn act(&mut self, bank: &Bank, slot: u32) -> Result<()> {
+        while self.frozen < (self.count * (slot + 1)).div_ceil(PHONE_DAYS * SLOTS_PER_DAY) {
+            let earlier = frozen_long_ago(self.count) + frozen_recently(self.count) + self.frozen;
+            let seed = counter::seed((self.count - 1 - earlier) as usize);
+            let author = format!("{BANK}-{}", SecretKey::from_seed(&seed).public());
+            bank.staff.post::<Value>("/v1/freezes", &json!({ "author": author }))?;
+            self.frozen += 1;
+        }
+        let first = (slot % SLOTS_PER_PAYMENT) as usize;
+        let due = (first..self.active.len()).step_by(SLOTS_PER_PAYMENT as usize);
+        let mut items = Vec::new();
+        for number in due.clone() {
+            let payee = Payee::from(&self.active[(number + 1) % self.active.len()].0);
+            let (person, serial) = &mut self.active[number];
+            items.push(person.pay_under(*serial, payee, LIMIT_MINOR).item);
+            items.push(person.ask(*serial, LIMIT_MINOR).item);
+        }
+        if !items.is_empty() {
+            let file = container::encode(items.iter().map(Vec::as_slice))?;
+            let answer: Value = bank.staff.write("/v1/entries", &file)?;
+            let verdicts = answer["items"].as_array().context("a submission has verdicts")?;
+            let other = verdicts.iter().find(|it| it["verdict"] != "accepted");
+            ensure!(other.is_none(), "a scripted entry was not accepted: {other:?}");
+        }
+        for number in due {
+            let (person, serial) = &mut self.active[number];
+            let renewal = json!({
+                "account": customer(number as u32).to_string(),
+                "author": person.author.to_string(),
+                "sealing_key": person.sealing.public().to_string(),
+                "limit_minor": LIMIT_MINOR,
+            });
+            bank.staff.post::<Value>("/v1/grants", &renewal)?;
+            *serial += 1;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,83 @@
+//! What filtering and the scoped uplink cost payees: the same simulated villages, with cheats, on
+//! the earlier release, on mixed releases and on this one.
+
+use super::counter::hundredths;
+use crate::sim::adversary::Kind as Adversary;
+use crate::sim::releases::{PayeeOutcomes, Releases, compare};
+use crate::sim::scenario::{Fixed, Scenario};
+use crate::town::expect::Expectations;
+use crate::town::process::check_interrupted;
+use crate::town::progress::Progress;
+use crate::town::report::Report;
+use anyhow::Result;
+use clap::{Args, value_parser};
+use serde_json::{Value, json};
+use std::time::Instant;
+
+const MIXES: [(&str, Releases); 3] =
+    [("earlier", Releases::EARLIER), ("mixed", Releases::MIXED), ("current", Releases::CURRENT)];
+
+/// Options of the bench.
+#[derive(Clone, Copy, Debug, Args)]
+#[non_exhaustive]
+pub struct ReleasesArgs {
+    /// Runs for each mix of releases.
+    #[arg(long, value_name = "N", default_value_t = 40, value_parser = value_parser!(u64).range(1..=10_000))]
+    pub seeds: u64,
+    /// Print exactly one JSON object on standard output instead of the table.
+    #[arg(long)]
+    pub json: bool,
+}
+
+/// Measures.
+///
+/// # Errors
+/// When a run violates an invariant, or a person interrupts.
+pub fn run(args: &ReleasesArgs) -> Result<Report> {
+    let progress = Progress::new(Instant::now());
+    let (mut facts, mut expectations) = (json!({ "seeds": args.seeds }), Expectations::default());
+    for (name, releases) in MIXES {
+        progress.say(&format!("{} runs on {name} releases", args.seeds));
+        let mut outcomes = PayeeOutcomes::default();
+        for seed in 1..=args.seeds {
+            check_interrupted()?;
+            compare(seed, &scenario(seed)?, releases, &mut outcomes)?;
+        }
+        let missing = outcomes.accepted - outcomes.seconds_to_bank.len() as u64;
+        expectations.at_most(format!("{name}_never_at_bank"), missing, 0);
+        facts[name] = summarise(outcomes);
+    }
+    Ok(Report { facts, expectations, elapsed_ms: progress.elapsed_ms(), ..Report::default() })
+}
+
+/// Two hours of 24 phones: eight on mobile data, four that seldom reach a gateway, and four cheats
+/// that spend twice.
+fn scenario(seed: u64) -> Result<Scenario> {
+    let cheats = [
+        Adversary::DoubleSpender,
+        Adversary::ClonedPhone,
+        Adversary::RestoredBackup,
+        Adversary::Forker,
+    ];
+    let parts = json!({
+        "nodes": 24, "gateways": 1, "banks": 1, "minutes": 120, "faults": {},
+        "expiry_minutes": 1_440, "claim_minutes": 10_080, "adversaries": cheats,
+        "ways": { "online": 8, "alone": 4 },
+    });
+    Scenario::of(seed, &Fixed { nodes: Some(24), parts: Some(parts), ..Fixed::default() })
+}
+
+fn summarise(mut outcomes: PayeeOutcomes) -> Value {
+    outcomes.seconds_to_bank.sort_unstable();
+    let seconds = &outcomes.seconds_to_bank;
+    let percentile = |percent: usize| seconds.get(seconds.len() * percent / 100).copied();
+    json!({
+        "accepted": outcomes.accepted,
+        "lost": outcomes.lost,
+        "lost_value_percent": hundredths(outcomes.lost_minor * 10_000 / outcomes.accepted_minor.max(1)),
+        "settlement_s_median": percentile(50),
+        "settlement_s_p90": percentile(90),
+        "settlement_s_p99": percentile(99),
+        "bytes_per_payment": outcomes.bytes / outcomes.accepted.max(1),
+    })
+}

@@ -1,0 +1,152 @@
+//! Mixed releases: which nodes speak only the protocol from before alert sync and filtering, and
+//! what the drivers of the others tell their engines. [`compare`] measures what the difference
+//! costs payees.
+
+use super::identity::START;
+use super::random::{Dice, Purpose};
+use super::scenario::Scenario;
+use super::world::World;
+use anyhow::{Result, bail};
+use hundi_engine::control::{FullSync, LinkRole};
+use hundi_engine::{Control, LinkId};
+use hundi_ledger::id::BankNumber;
+use hundi_ledger::record::checkpoint::Outcome;
+use hundi_ledger::record::item::Item;
+
+/// The default budget of a phone on mobile data.
+const BUDGET_BYTES_PER_DAY: u32 = 700_000;
+
+/// The share of a run's nodes that are of the earlier release.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Releases {
+    pub(crate) earlier_phones_percent: u64,
+    pub(crate) earlier_gateways_percent: u64,
+}
+
+impl Releases {
+    pub(crate) const CURRENT: Self = Self::new(0, 0);
+    pub(crate) const EARLIER: Self = Self::new(100, 100);
+    /// A bank upgrades its gateways first.
+    pub(crate) const MIXED: Self = Self::new(50, 0);
+
+    const fn new(earlier_phones_percent: u64, earlier_gateways_percent: u64) -> Self {
+        Self { earlier_phones_percent, earlier_gateways_percent }
+    }
+
+    /// The default mix.
+    pub(super) fn drawn(seed: u64) -> Self {
+        let mixes = [Self::CURRENT, Self::CURRENT, Self::MIXED, Self::new(50, 50)];
+        Dice::new(seed, Purpose::Releases).pick(&mixes).unwrap_or(Self::CURRENT)
+    }
+
+    /// What a node's driver says after each start. `gateway_of` is none for a phone.
+    pub(super) fn controls(self, seed: u64, node: u32, gateway_of: Option<BankNumber>) -> Control {
+        let percent = match gateway_of {
+            Some(_) => self.earlier_gateways_percent,
+            None => self.earlier_phones_percent,
+        };
+        match gateway_of {
+            _ if Dice::new(seed, Purpose::Release(node)).percent(percent) => {
+                Control::EarlierRelease
+            }
+            Some(bank) => Control::Filter { bank, full_sync: FullSync::default() },
+            None => Control::Budget { bytes_per_day: Some(BUDGET_BYTES_PER_DAY) },
+        }
+    }
+}
+
+impl World {
+    pub(super) fn is_earlier_release(&self, node: u32) -> bool {
+        self.nodes[node as usize].device.at_start == Control::EarlierRelease
+    }
+
+    /// Whether a node is a gateway that sends its peers only what concerns them.
+    pub(super) fn filters(&self, node: u32) -> bool {
+        matches!(self.nodes[node as usize].device.at_start, Control::Filter { .. })
+    }
+
+    fn control(&mut self, node: u32, control: Control) {
+        let now_ms = self.now_ms();
+        let actions = self.nodes[node as usize].device.control(now_ms, control, &mut self.trace);
+        self.carry_out(node, actions);
+    }
+
+    /// Tells a node who is at the other end of a new link. Gateways list each other, and those of
+    /// this release prove their keys.
+    pub(super) fn assign_role(&mut self, node: u32, link: u64, other: u32, is_uplink: bool) {
+        let sites = [node, other].map(|it| self.nodes[it as usize].site);
+        let role = match sites {
+            _ if self.is_earlier_release(node) => return,
+            [Some(_), Some(_)] if self.is_earlier_release(other) => LinkRole::Listed,
+            [Some(_), Some(bank)] => LinkRole::Gateway(self.hosts[bank as usize].number),
+            [None, Some(_)] if is_uplink => LinkRole::Uplink,
+            _ => return,
+        };
+        self.control(node, Control::Role { link: LinkId(link), role });
+    }
+
+    /// Passes submitted payments on to their payees at other banks, as the gateway's intake does.
+    pub(super) fn route_payments(&mut self, site: u32, bank: u32, items: &[Vec<u8>]) {
+        let (network, host) = (self.network.id(), &self.hosts[bank as usize]);
+        let delivery = |bytes: &Vec<u8>| {
+            let Ok(Item::Entry(entry)) = Item::decode(&network, bytes) else { return None };
+            let payee = host.bank.as_ref()?.entry(&entry.id())?.opened?.payee();
+            (payee.bank != host.number).then(|| Control::Deliver { payee, entry: bytes.clone() })
+        };
+        let deliveries: Vec<Control> = items.iter().filter_map(delivery).collect();
+        if self.filters(site) {
+            deliveries.into_iter().for_each(|delivery| self.control(site, delivery));
+        }
+    }
+}
+
+/// What became of the payments that honest payees accepted.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct PayeeOutcomes {
+    pub(crate) accepted: u64,
+    pub(crate) accepted_minor: u64,
+    /// Payments that were not paid in full once all claims had ended.
+    pub(crate) lost: u64,
+    pub(crate) lost_minor: u64,
+    /// From acceptance until the payment was durable at its bank, which then decides at once.
+    pub(crate) seconds_to_bank: Vec<u64>,
+    /// Bytes sent on all links.
+    pub(crate) bytes: u64,
+}
+
+/// Runs a scenario with a fixed mix of releases and adds its payees' outcomes.
+pub(crate) fn compare(
+    seed: u64,
+    scenario: &Scenario,
+    releases: Releases,
+    total: &mut PayeeOutcomes,
+) -> Result<()> {
+    let mut world = World::with_releases(seed, scenario.clone(), None, releases)?;
+    super::live(&mut world);
+    if let Some(violation) = &world.violation {
+        bail!("seed {seed} with {releases:?}: {violation}");
+    }
+    total.bytes += world.counters.bytes + world.counters.gossip_bytes;
+    for (id, payment) in &world.truth.payments {
+        let is_honest = payment.payee.is_some_and(|it| world.nodes[it as usize].is_honest());
+        let accepted_ms = payment.accepted_ms.filter(|_| is_honest && payment.pays);
+        let at = world.hosts.iter().position(|host| host.number == payment.author.bank);
+        let (Some(accepted_ms), Some(at), false) = (accepted_ms, at, payment.refused) else {
+            continue;
+        };
+        let books = &world.truth.books[at];
+        let entry = world.hosts[at].bank.as_ref().and_then(|bank| bank.entry(id));
+        let (amount, paid) =
+            entry.map_or((0, 0), |it| (it.header.header.amount.minor(), it.paid.minor()));
+        total.accepted += 1;
+        total.accepted_minor += amount;
+        if books.outcomes.get(id) != Some(&Outcome::Settled) {
+            total.lost += 1;
+            total.lost_minor += amount.saturating_sub(paid);
+        }
+        let accepted_at = u64::from(START) + accepted_ms / 1_000;
+        let received = books.received.get(id);
+        total.seconds_to_bank.extend(received.map(|at| at.saturating_sub(accepted_at)));
+    }
+    Ok(())
+}
