@@ -15,7 +15,7 @@ import { useShare } from "/page/picture.js";
 import encodeQR from "/page/vendor/qr.js";
 import { platform } from "/page/platform.js";
 import { isReceipt, takeReceipt, tillLink } from "/page/receipts.js";
-import { begin, cancelled, end, noteCancelled, openSale, pays, takeBack } from "/page/sale.js";
+import { begin, cancelled, createRequest, end, noteCancelled, openSale, pays, takeBack } from "/page/sale.js";
 import { isShort, takeScanned } from "/page/taken.js";
 import { PaidInPart } from "/page/voucher-sale.js";
 import { clock, date, say } from "/page/words.js";
@@ -56,7 +56,7 @@ export function Ask({ own: phone, request, memo, whole, claims, payments, freshn
       <div class="middle" role="status"><p class="name">${say("ended")}</p><p class="soft">${say("ended-why", { time: clock(request.expires) })}</p><${Scan} kind="or" go=${go} /></div>
       <${Dock}>${cancel}<button class="do" onClick=${instead(async () => go("Ask", await begin(request.amount_minor, memo, whole)))}>${say("new-code")}</button></${Dock}></section>`;
   }
-  const poster = instead(async () => go("Poster", { request: await ask("/v1/requests", { memo, standing: true, expires_s: POSTER_S }), memo }));
+  const poster = instead(async () => go("Poster", { request: await createRequest({ memo, standing: true, expires_s: POSTER_S }), memo }));
   return html`<section class="screen">
     <${Bar} title=${title}><span class="soft small">${say("good-until", { time: clock(request.expires) })}</span></${Bar}>
     <div class="middle"><div class="bill"><div class="stub">

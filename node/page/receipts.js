@@ -27,7 +27,7 @@ const ID_LENGTH = 32;
 export const isReceipt = (text) => /RECEIPT:[A-Z2-7]{16}/i.test(text);
 
 /** @param {string} uri A request of this wallet. Only links to a bank are marked: a bare `HUNDI:` code may be parsed strictly. */
-export const tillLink = (uri) => (uri.includes("#") ? uri + READS_RECEIPTS : uri);
+export const tillLink = (uri) => (uri.includes("#") && !uri.startsWith("pay=") ? uri + READS_RECEIPTS : uri);
 
 /** @param {string} uri */
 export const readsReceipts = (uri) => /#\S+\.R\b/i.test(uri);

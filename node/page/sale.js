@@ -20,9 +20,15 @@ const RESTS_MAX = 300;
 /** The latest requests for the rest of a sale, as pairs of request ID and sale ID. */
 export const restRequests = () => JSON.parse(localStorage.getItem(RESTS) ?? "[]");
 
+/** Creates a request. A wallet without a link to its bank makes bare codes, which need its name added. */
+export async function createRequest(terms) {
+  const request = await ask("/v1/requests", terms);
+  return /^hundi:/i.test(request.uri) ? { ...request, ...(await ask("/v1/requests/name", { uri: request.uri })) } : request;
+}
+
 /** Asks for a sum, which may be the rest of a `whole` sale. */
 export async function begin(minor, memo, whole) {
-  const sale = { request: await ask("/v1/requests", { amount_minor: minor || null, memo }), memo, whole };
+  const sale = { request: await createRequest({ amount_minor: minor || null, memo }), memo, whole };
   // The request expires by the bank's clock.
   sale.ahead = (await phone())?.clock_ahead_s;
   if (whole) localStorage.setItem(RESTS, JSON.stringify([...restRequests(), [sale.request.request, whole.id]].slice(-RESTS_MAX)));

@@ -177,6 +177,7 @@ class Phone:
         self.world.bank.command("confirm", self.call("/v1/phone")["digits"])
         wait_for(f"{self.name}'s confirmation", lambda: not self.call("/v1/phone")["digits"])
         wait_for(f"{self.name}'s limit", lambda: self.call("/v1/balance")["left_minor"] == LIMIT_MINOR)
+        wait_for(f"{self.name}'s name card", lambda: self.call("/v1/balance")["name"])
         return self
 
     def await_bluetooth(self, on: bool = True) -> None:

@@ -11,11 +11,23 @@ fn is_inside(character: char) -> bool {
     character.is_ascii_alphanumeric() || "-_=:".contains(character)
 }
 
-/// Reads the last request in a text.
+/// Reads the last request in a text. A bare code takes its payee's card from a named request
+/// directly before it, as in `pay=…#HUNDI:…`.
 ///
 /// # Errors
 /// When there is none, or none that this network has.
 pub fn read(text: &str, network: &NetworkId) -> Result<NamedRequest, ReadRequestError> {
+    let mut found = read_last(text, network)?;
+    if found.grant.is_none()
+        && let Some((before, _)) = text.rsplit_once('#')
+    {
+        let card = read_last(before, network).ok().and_then(|named| named.grant);
+        found.grant = card.filter(|card| card.author == found.request.payee);
+    }
+    Ok(found)
+}
+
+fn read_last(text: &str, network: &NetworkId) -> Result<NamedRequest, ReadRequestError> {
     let lower = text.to_ascii_lowercase();
     let Some(begin) = BEGINNINGS.iter().filter_map(|it| lower.rfind(it)).max() else {
         return named::read(text, network);

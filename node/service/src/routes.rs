@@ -77,6 +77,9 @@ pub fn all<D: Driver>(driver: D) -> D {
         .find("/v1/requests/read", "Decode a payment request", |it, link| {
             wallet::read_request(it.engine, it.shelf, &link)
         })
+        .find("/v1/requests/name", "Add the payee's name to a bare request code", |it, link| {
+            wallet::name_request(it.engine, it.shelf, link)
+        })
         .change("/v1/requests/withdraw", "Cancel an unpaid request", |_, request| {
             wallet::withdraw(&request)
         })

@@ -232,6 +232,18 @@ pub fn link(engine: &Engine, shelf: &dyn Shelf, request: &PaymentRequest, origin
     }
 }
 
+/// `POST /v1/requests/name`: puts the payee's card before a bare code, which keeps its hints.
+/// Earlier releases read only the code.
+///
+/// # Errors
+/// When it is no link of a request.
+pub fn name_request(engine: &Engine, shelf: &dyn Shelf, body: Link) -> Result<Link, Refusal> {
+    let named::NamedRequest { request, grant } = read_link(engine, &body.uri)?;
+    let own = engine.own_author().filter(|own| *own == request.payee && grant.is_none());
+    let named = own.and_then(|own| request.to_named(&engine.name_record(&own, shelf)?));
+    Ok(named.map_or(body, |named| Link { uri: format!("{named}#{}", request.to_uri()) }))
+}
+
 /// Restores the Bluetooth hint that [`link`] moved into the query.
 fn with_session(mut request: PaymentRequest, link: &str) -> PaymentRequest {
     let mut parameters = link.rsplit(['?', '&', '#']);

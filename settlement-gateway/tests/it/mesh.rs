@@ -3,14 +3,21 @@
 use crate::client::Api;
 use crate::desk::{deed, member};
 use crate::gateway::{Running, audited, balance, init, open, until};
+use hundi_ledger::id::AuthorId;
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::entry::Class;
+use hundi_ledger::record::item::{Item, Subject};
 use hundi_ledger::replica::Shelf;
+use hundi_ledger::seal::SealingSecret;
+use hundi_ledger::sign::SecretKey;
 use hundi_node::daemon::{Config, Daemon};
 use hundi_node::engine;
 use hundi_node::engine::ask;
 use hundi_node::engine::output::Published;
+use hundi_node::home::Home;
+use hundi_node::near::BoxName;
 use hundi_transports::conformance::PATIENCE;
+use hundi_transports::container;
 use serde_json::json;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -45,13 +52,12 @@ async fn what_a_device_carries_settles_and_the_outcome_comes_back() {
     .await
     .unwrap();
 
-    // The carrier hears the grants from the gateway, then takes the payments and carries them.
+    // The gateway tells a stranger of no customer. The carrier has the grants from the payer.
     let author = payer.author;
-    wait(&carrier, move |engine, shelf| {
-        let held = engine.author(&author, shelf);
-        held.is_some_and(|held| held.grants().count() == 2)
-    })
-    .await;
+    wait(&carrier, |engine, _| engine.peers().iter().any(|it| it.in_sync == Some(true))).await;
+    assert_eq!(carrier.ask(|engine, _| engine.status().authors).await.unwrap(), 0);
+    let items = records_about(&gateway, &home, author).await;
+    carrier.command(ask::Publish { items }).await.unwrap();
     let made: Vec<_> = (0..5).map(|_| payer.pay(&payee, 30)).collect();
     let items: Vec<Vec<u8>> = made.iter().map(|made| made.item.clone()).collect();
     let count = items.len();
@@ -74,6 +80,62 @@ async fn what_a_device_carries_settles_and_the_outcome_comes_back() {
     assert_eq!(payer.log.next_sequence(), Some(5));
     assert_eq!(payer.log.last().unwrap().kind.class(), Class::Money);
     carrier.stop().await;
+    task.await.unwrap().unwrap();
+    gateway.stop().await;
+}
+
+/// The bank's records about one device.
+async fn records_about(gateway: &Running, home: &Home, author: AuthorId) -> Vec<Vec<u8>> {
+    let (file, network) = (gateway.with(|api| api.download("/v1/records")).await, home.network());
+    let (mut items, network) = (container::decode(&file).unwrap().items, network.unwrap().id());
+    items.retain(|it| Item::decode(&network, it).unwrap().subject() == Subject::Author(author));
+    items
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn box_gets_its_villagers_limits_once_an_account_names_it() {
+    let dir = tempfile::tempdir().unwrap();
+    let home = init(&dir.path().join("bank"));
+    let gateway = Running::start(&home).await;
+    let ((villager, account), status) = gateway
+        .with(|api| {
+            open(api, "Stranger", 52, 1_000, 900);
+            let opened = open(api, "Asha", 51, 1_000, 900);
+            (opened, until(api, "/v1/status", |it| it["listen"] != json!([])))
+        })
+        .await;
+    let address: SocketAddr = status["listen"][0].as_str().unwrap().parse().unwrap();
+    let signing = SecretKey::from_seed(&[53; 32]);
+    let author = AuthorId { bank: villager.author.bank, key: signing.public() };
+    let (village_box, _listener, task) = Daemon::start(Config {
+        network: home.network().unwrap(),
+        store: dir.path().join("box"),
+        keys: Some(engine::Keys { author, signing, sealing: SealingSecret::from_bytes(&[53; 32]) }),
+        listen: vec!["127.0.0.1:0".parse().unwrap()],
+        mdns: false,
+        bluetooth: None,
+        reach: Some([address].into()),
+        engine: engine::Config { is_box: true, sync_interval_ms: 200, ..engine::Config::default() },
+        free_bytes_min: 0,
+    })
+    .await
+    .unwrap();
+    wait(&village_box, |engine, _| engine.peers().iter().any(|it| it.in_sync.is_some())).await;
+    let mut items = records_about(&gateway, &home, villager.author).await;
+    items.truncate(1);
+    village_box.command(ask::Publish { items }).await.unwrap();
+    let grants = move |engine: &engine::Engine, shelf: &dyn Shelf| {
+        engine.author(&villager.author, shelf).map_or(0, |it| it.grants().count())
+    };
+
+    gateway.with(|api| until(api, "/v1/status", |it| it["mesh"]["unknown_boxes"] == 1)).await;
+    assert_eq!(village_box.ask(grants).await.unwrap(), 1);
+    let village = json!({ "box": BoxName::new("hundi.local", &author).unwrap().to_string() });
+    gateway.with(move |api| api.ok(&format!("/v1/accounts/{account}/village"), &village)).await;
+    wait(&village_box, move |engine, shelf| grants(engine, shelf) == 2).await;
+    assert_eq!(village_box.ask(|engine, _| engine.status().authors).await.unwrap(), 1);
+    gateway.with(|api| until(api, "/v1/status", |it| it["mesh"]["unknown_boxes"] == 0)).await;
+    village_box.stop().await;
     task.await.unwrap().unwrap();
     gateway.stop().await;
 }

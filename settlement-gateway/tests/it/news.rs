@@ -139,13 +139,11 @@ async fn a_phone_that_is_reported_lost_is_told_nothing() {
     let made = payer.pay(&payee, 7).item;
     gateway.with(move |api| api.submit(&[made])).await;
     let phone = Phone::on(&home, dir.path(), &payee, &gateway).await;
-    // In sync with everything that the bank has signed about its payer, twice.
-    let payer = payer.author;
     let deadline = Instant::now() + PATIENCE;
     loop {
-        let knows = phone.daemon.ask(move |engine, shelf| {
-            let known = engine.author(&payer, shelf).and_then(|it| it.checkpoint().cloned());
-            known.is_some() && engine.peers().iter().any(|peer| peer.in_sync == Some(true))
+        let knows = phone.daemon.ask(move |engine, _| {
+            engine.replica().frozen().count() == 1
+                && engine.peers().iter().any(|peer| peer.in_sync == Some(true))
         });
         if knows.await.unwrap() {
             break;
@@ -154,6 +152,9 @@ async fn a_phone_that_is_reported_lost_is_told_nothing() {
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
     phone.shows(0).await;
+    let knows_payer =
+        phone.daemon.ask(move |engine, _| engine.replica().is_certified(&payer.author));
+    assert!(!knows_payer.await.unwrap());
     phone.off().await;
     gateway.stop().await;
     assert_eq!(cursor(&home, &payee), None, "it was never begun");

@@ -32,8 +32,8 @@ const SLOTS_PER_DAY: u32 = 48;
 /// Everybody pays, and so renews, twice a day.
 const SLOTS_PER_PAYMENT: u32 = SLOTS_PER_DAY / 2;
 const LIMIT_MINOR: u64 = 100_000;
-/// Most of one grant, which is half the limit, so that each payment causes a renewal.
-const PAYMENT_MINOR: u64 = 45_000;
+/// One whole grant, so that each payment causes a renewal.
+const PAYMENT_MINOR: u64 = LIMIT_MINOR / 2;
 /// Web wallets that are connected while the gateway's output per payment is measured.
 const CONNECTED_WALLETS: usize = 64;
 /// Only a stuck run waits this long.

@@ -295,6 +295,16 @@ impl Window<'_> {
         self.until(|| Ok(self.text()?.contains(what)), what)
     }
 
+    /// Waits until the wallet holds its owner's name card, which follows its first limit.
+    ///
+    /// # Errors
+    /// When it does not arrive.
+    pub fn has_name(&self) -> Result<()> {
+        let name = "return import('/page/device.js').then(({ ask }) => ask('/v1/balance'))
+            .then((it) => it.name, () => null)";
+        self.until(|| Ok(self.run(name)?.is_string()), "its name card")
+    }
+
     /// Waits for a button with that on it, and presses it; a key of a keypad has nothing else on it.
     ///
     /// # Errors

@@ -133,7 +133,8 @@ impl Counter {
     /// When a step does not lead to the next.
     pub fn join(&self, window: &Window<'_>, look: impl FnOnce(&Window<'_>)) -> Result<()> {
         self.confirm(window, look)?;
-        window.sees("₹1,000 until")
+        window.sees("₹1,000 until")?;
+        window.has_name()
     }
 
     /// The same, for whatever the page shows afterwards.

@@ -257,6 +257,7 @@ async fn a_stranger_pays_at_the_table_with_the_bank_unplugged_and_then_cheats() 
         for phone in [ravi, saraswati, meena] {
             at(phone);
             window.sees("₹1,000 until").unwrap();
+            window.has_name().unwrap();
         }
         at(None);
         fits(&window, small);

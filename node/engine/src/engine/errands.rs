@@ -50,9 +50,14 @@ impl Engine {
 
     /// Sends this device's card on the links whose peer has proved to be a payee of its open payments.
     pub(super) fn show_card(&self, step: &mut Step<'_>, payee: AuthorId) {
-        let wallet = self.wallet.as_ref().filter(|wallet| wallet.is_paying(&payee));
-        if let Some(card) = wallet.and_then(Wallet::own_card) {
-            self.links.say_to(step, payee, &[&[TAG_ITEM], &card[..]].concat());
+        if self.wallet.as_ref().is_some_and(|wallet| wallet.is_paying(&payee)) {
+            self.send_card(step, payee);
+        }
+    }
+
+    fn send_card(&self, step: &mut Step<'_>, to: AuthorId) {
+        if let Some(card) = self.wallet.as_ref().and_then(Wallet::own_card) {
+            self.links.say_to(step, to, &[&[TAG_ITEM], &card[..]].concat());
         }
     }
 
@@ -78,7 +83,13 @@ impl Engine {
                     self.show_card(step, payee);
                 }
             }
-            WalletEffect::Answered(id) => self.tell_boxes_of(step, &id),
+            WalletEffect::Answered(id) => {
+                self.tell_boxes_of(step, &id);
+                // The request may have been a bare code, without a name.
+                if let Some(payer) = self.wallet.as_ref().and_then(|it| it.accepted_from(&id)) {
+                    self.send_card(step, payer);
+                }
+            }
             WalletEffect::Reply { link, reply } => {
                 self.links.say(step, link, &Message::Reply(reply))
             }

@@ -17,6 +17,7 @@ use hundi_ledger::limits::ITEM_BYTES_MAX;
 use hundi_ledger::record::Signed;
 use hundi_ledger::record::grant::Grant;
 use hundi_ledger::record::item::Item;
+use hundi_ledger::record::receipt::PayeeVerdict;
 use hundi_ledger::replica::{Replica, Shelf};
 use hundi_ledger::seal::card::{self, SEALED_BYTES};
 
@@ -124,6 +125,12 @@ impl Wallet {
     /// The payee of a payment that this device has made.
     pub(crate) fn payee_of(&self, id: &Hash) -> Option<AuthorId> {
         Some(self.records.get(id).filter(|record| record.outgoing)?.party?.author)
+    }
+
+    /// The payer of a payment that this device has accepted.
+    pub(crate) fn accepted_from(&self, id: &Hash) -> Option<AuthorId> {
+        let record = self.records.get(id).filter(|record| !record.outgoing)?;
+        Some(record.party.filter(|_| record.verdict == Some(PayeeVerdict::Accepted))?.author)
     }
 
     /// Whether this device has paid `payee`, and the bank has yet to decide that payment.

@@ -38,6 +38,26 @@ fn payee_keeps_the_payers_name_and_neighbours_never_get_it() {
 }
 
 #[test]
+fn payer_learns_the_payees_name_only_if_its_payment_is_accepted() {
+    for is_frozen in [false, true] {
+        let mut world = World::new();
+        let (payer, payee) = (world.add(1, 1_000), world.add(2, 0));
+        world.publish(payee, vec![card(&world, 2)]);
+        let request = world.request(payee, 100);
+        let id = world.pay(payer, &request);
+        if is_frozen {
+            world.publish(
+                payee,
+                [world.records(1, 1_000), vec![world.bank.freeze(author(1))]].concat(),
+            );
+        }
+        world.connect(payer, payee, Over::Link);
+        world.pass(5);
+        assert_eq!(world.view(payer, &id).name.as_deref(), (!is_frozen).then_some(NAME));
+    }
+}
+
+#[test]
 fn box_passes_the_payers_name_without_reading_it() {
     let mut world = World::new();
     let village_box = world.add_as(200, 0, Config { is_box: true, ..Config::default() });

@@ -74,7 +74,7 @@ fn carrier_hands_in_strangers_payments_and_brings_the_outcomes_back() {
 
 #[test]
 fn budget_defers_strangers_payments_to_the_next_days() {
-    const BUDGET: u32 = 12_000;
+    const BUDGET: u32 = 6_000;
     let (mut world, [gateway, carrier, _], payments) = market();
     set_budget(&mut world, carrier, Some(BUDGET));
     for _ in PAYERS {

@@ -30,6 +30,7 @@ fn the_example_names_every_key_with_what_holds_without_it() {
             "time_zone" => "Asia/Kolkata",
             "compat" => "payapp",
             "integrity_warn" | "integrity_restrict" => "emulator, root",
+            "full_sync" => "listed",
             "mdns" => "false",
             "profile" => "demo",
             "gatt_only" | "limit_logins" => "true",

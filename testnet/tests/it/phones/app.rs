@@ -49,6 +49,7 @@ impl Phone {
         let phone = Self::new(bank, name);
         phone.join(bank, name);
         until("it has a limit", || phone.get("/v1/balance")["left_minor"] == 100_000);
+        until("it has its name", || phone.get("/v1/balance")["name"] == name);
         phone
     }
 
@@ -352,6 +353,9 @@ fn a_delegate_key_pays_by_code_survives_a_restart_and_returns_the_rest() {
     act(&ravi, "accept");
     assert_eq!(key(&ravi, "/v1/join", act(&ravi, "offline-key"))["confirmed"], true);
     until("the key has a limit", || key(&ravi, "/v1/balance", Value::Null)["left_minor"] == 2_000);
+    until("the key has its name", || {
+        key(&ravi, "/v1/balance", Value::Null)["name"] == "Asha via Ravi"
+    });
     for refused in ["/v1/forget", "/v1/account", "/v1/limit"] {
         assert_eq!(key(&ravi, refused, json!({})), Value::Null, "{refused}");
     }
