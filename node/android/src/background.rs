@@ -26,6 +26,8 @@ const TICK: Duration = Duration::from_secs(1);
 const POLL_INTERVAL: Duration = Duration::from_secs(60);
 /// Seconds for which an unchanged integrity report is not repeated while the link saves data.
 const REPORT_EVERY_S: u32 = 6 * 3_600;
+/// How far each poll of the account overlaps the last one, for slow commits and unequal clocks.
+const POLL_OVERLAP_S: u64 = 15 * 60;
 
 pub(crate) struct Background {
     state: Mutex<State>,
@@ -38,12 +40,15 @@ struct State {
     seen: HashSet<String>,
     /// Online activity before this Unix time needs no notification.
     since: u64,
+    /// When the account was last polled, in Unix seconds.
+    polled: u64,
     decision: Value,
 }
 
 impl Background {
     pub(crate) fn new(now: u32) -> Self {
-        let state = State { seen: HashSet::new(), since: now.into(), decision: Value::Null };
+        let state =
+            State { seen: HashSet::new(), since: now.into(), polled: 0, decision: Value::Null };
         Self { state: state.into(), next_report: Instant::now().into() }
     }
 
@@ -159,10 +164,17 @@ async fn poll_account(node: &Node, device: &Device) {
     if node.facts().foreground || !Preferences::load(&node.settings.dir).wants_any() {
         return;
     }
-    let since = lock(&device.background.state).since;
-    let query = async |route| device.api.call(route, Some(json!({}))).await;
-    let Ok(account) = query("/v1/account").await else { return };
-    let requests = query("/v1/account/requests").await.unwrap_or_default();
+    let (since, polled) = {
+        let state = lock(&device.background.state);
+        (state.since, state.polled)
+    };
+    let now = u64::from(device.daemon.clock().now_s());
+    let credits_since = since.max(polled.min(now).saturating_sub(POLL_OVERLAP_S));
+    let query = json!({ "about": format!("credits_since={credits_since}") });
+    let Ok(account) = device.api.call("/v1/account", Some(query)).await else { return };
+    lock(&device.background.state).polled = now;
+    let requests = device.api.call("/v1/account/requests", Some(json!({}))).await;
+    let requests = requests.unwrap_or_default();
     let account = serde_json::from_value(account).map(|it| notifications::of_account(&it, since));
     let requests =
         serde_json::from_value(requests).map(|it| notifications::of_requests(&it, since));

@@ -125,12 +125,24 @@ pub(super) async fn authenticate_upload(
     Ok(authenticate_device(public, &signed_query.ok_or_else(unauthorised)?).await?.1)
 }
 
+/// Returns the account. If `about` holds `credits_since=TIME`, its lines are only the online
+/// payments and deposits received since then, which keeps a background poll small.
 pub(super) async fn account(
     State(public): PublicState,
     Body(signed_query): Body<SignedQuery>,
 ) -> Result<Json<Value>, Problem> {
     let (author, customer) = authenticate_device(&public, &signed_query).await?;
-    account_response(&public, author, customer).await
+    let about = signed_query.about.as_deref().unwrap_or_default();
+    let since = about.strip_prefix("credits_since=").and_then(|time| time.parse::<i64>().ok());
+    let mut response = account_response(&public, author, customer).await?;
+    if let Some((since, lines)) = since.zip(response["lines"].as_array_mut()) {
+        lines.retain(|line| {
+            line["what"] == "counter"
+                && line["change_minor"].as_i64() >= Some(0)
+                && line["at"].as_i64() >= Some(since)
+        });
+    }
+    Ok(response)
 }
 
 /// An account's payments, as one of its phones sees them.

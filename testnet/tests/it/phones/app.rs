@@ -146,6 +146,15 @@ fn a_closed_wallet_is_notified_once_of_each_offline_and_online_payment() {
     ravi.post("/app/wake", json!({}));
     assert_eq!(ravi.next_notification(), ["₹1200 has arrived", "from Asha"]);
     assert_eq!(ravi.account()["balance_minor"], 400_000 + 1_250 + 120_000);
+
+    // The background poll downloads no statement.
+    let credits = |since: u32| -> Vec<Value> {
+        let account =
+            ravi.post("/v1/account", json!({ "about": format!("credits_since={since}") }));
+        account["lines"].as_array().unwrap().iter().map(|it| it["change_minor"].clone()).collect()
+    };
+    assert_eq!(credits(0), [120_000, 500_000]);
+    assert!(credits(u32::MAX).is_empty());
 }
 
 #[test]
