@@ -186,6 +186,8 @@ enum Work {
     Wanted(Want, SentVector),
 }
 
+type Chosen = (Vec<AuthorId>, Vec<(Key, Hash)>);
+
 /// One side of a session.
 pub struct Session {
     keys: Keys,
@@ -240,7 +242,7 @@ pub struct Session {
     cache_ask: Vec<u64>,
     offers: Option<Offers>,
     /// The authors and cached items to offer, if the driver has chosen them.
-    chosen: Option<(Vec<AuthorId>, Vec<(Key, Hash)>)>,
+    chosen: Option<Chosen>,
     alerts: PendingAlerts,
     /// This side has asked for part of the peer's head, or could not decode it.
     has_head_differed: bool,

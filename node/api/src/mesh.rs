@@ -140,7 +140,7 @@ pub struct DataUse {
     pub budget_bytes_per_day: u32,
     /// How much of that was used since midnight UTC.
     pub used_today_bytes: u32,
-    /// Number of payers whose payments the last connection left out for lack of budget.
+    /// Number of other payers whose payments wait for lack of budget.
     pub payers_waiting: u64,
     /// The setting that says whether networks are metered.
     pub metered: Metered,

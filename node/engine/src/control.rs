@@ -69,7 +69,7 @@ pub enum Control {
 pub enum FullSync {
     /// Every peer that announces no scope, even without an account.
     Anybody,
-    /// Enrolled devices of earlier releases, which cannot scope their sessions.
+    /// Enrolled devices and named boxes of earlier releases, which cannot scope their sessions.
     #[default]
     Customers,
     /// Nobody else.
@@ -113,13 +113,13 @@ pub struct MeshStatus {
     pub alerts_as_of: Option<u32>,
     /// Bytes of today's budget that are used.
     pub carried_bytes: u32,
-    /// Payers whose entries the last session on the uplink left out for lack of budget.
+    /// Other payers whose entries wait for lack of budget.
     pub payers_waiting: usize,
     /// Peers that get all records only because of [`FullSync`].
     pub full_sync_peers: usize,
     /// Filtered peers of an earlier release that announce no scope, and so expect all records.
     pub earlier_peers_filtered: usize,
-    /// Peers without an account that ask for their neighbours' limits, with the keys they proved.
+    /// Peers without an account that may be boxes, with the keys they proved.
     pub unknown_boxes: Vec<(LinkId, AuthorId)>,
     /// How often each limit was reached since the start, by name. Zero counts are omitted.
     pub limits_reached: Vec<(&'static str, u64)>,

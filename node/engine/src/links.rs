@@ -156,6 +156,7 @@ impl Links {
         id: LinkId,
         bytes: &[u8],
     ) -> Option<PeerMessage> {
+        self.confirm_notification(step.now_ms, id, bytes);
         let link = self.links.get_mut(&id)?;
         link.heard_ms = step.now_ms;
         let (mesh, is_page) = (link.kind != LinkKind::Payment, link.is_page());

@@ -55,7 +55,10 @@ fn describe(data: &DataUse) -> String {
         ),
     };
     let link = match data.is_metered && !data.stay_connected {
-        true => "connects for your payments and requests, and every 30 minutes",
+        true => {
+            "connects at once for your payments and requests, within 5 minutes for other \
+                 people's, and otherwise every 30 minutes"
+        }
         false => "stays connected",
     };
     let mut shown = paragraph("network   ", network) + &paragraph("budget    ", &budget);

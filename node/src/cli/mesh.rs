@@ -54,7 +54,7 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
         .map(|at| UNIX_EPOCH + Duration::from_secs(at))
         .map(humantime::format_rfc3339_seconds)
     {
-        Some(time) => format!("{} stopped phones known, complete as of {time}", mesh.alerts.live),
+        Some(time) => format!("stopped phones: {}, complete as of {time}", mesh.alerts.live),
         None => {
             "the list of stopped phones is incomplete: connect to the bank or a neighbour".into()
         }

@@ -8,7 +8,7 @@ pub(super) fn describe(mesh: &Mesh) -> String {
         (
             "full sync ",
             mesh.full_sync_peers,
-            "peers that get every customer's records because of `full_sync`. Update their apps, \
+            "peers that get every customer's records because of `full_sync`. Update them, \
              then set `full_sync = \"listed\"`",
         ),
         (
@@ -20,8 +20,9 @@ pub(super) fn describe(mesh: &Mesh) -> String {
         (
             "boxes     ",
             mesh.unknown_boxes,
-            "peers without an account that ask for their neighbours' limits, and get none. If one \
-             is a village's box, run `hundi-gateway village ACCOUNT --box NAME` for a villager",
+            "peers without an account, which get no limits for their neighbours. If one \
+             is a village's box, run `hundi-gateway village ACCOUNT --box NAME` for a villager, \
+             with the name that the box prints when it starts",
         ),
     ];
     let warnings = warnings.into_iter().filter(|(_, count, _)| *count > 0);

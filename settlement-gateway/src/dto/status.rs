@@ -178,7 +178,7 @@ pub struct Mesh {
     /// The number of connected peers of an earlier release that expect all records but get only
     /// those that concern them.
     pub earlier_peers_filtered: u64,
-    /// The number of connected village boxes that no account's village settings name.
+    /// The number of connected peers that may be boxes, but that no account names as its box.
     pub unknown_boxes: u64,
     /// How often each limit was reached since the start, by name. Zero counts are omitted.
     pub limits_reached: BTreeMap<String, u64>,

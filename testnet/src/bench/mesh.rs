@@ -67,6 +67,8 @@ struct Size {
     month_bytes: u64,
     app_month_bytes: u64,
     wallet_month_bytes: u64,
+    /// Both devices together, on each day. It shows costs that grow with a device's history.
+    daily_bytes: Vec<u64>,
     /// Sent by the gateway to all connected devices, for a payment and its renewal.
     gateway_bytes_per_payment: u64,
     freezes_live: u64,
@@ -110,18 +112,23 @@ fn measure(count: u32, args: &MeshArgs, progress: &Progress) -> Result<Size> {
     let mut wallet = Wallet::join(&bank, &wallet_meter, "Web wallet")?;
     wallet.disconnect()?;
     let first_sync = [app_meter.bytes(), wallet_meter.bytes()];
+    let mut totals = vec![first_sync[0] + first_sync[1]];
     for slot in 0..args.days * SLOTS_PER_DAY {
         if slot % SLOTS_PER_DAY == 0 {
             progress.say(&format!("{count} customers: day {}", 1 + slot / SLOTS_PER_DAY));
         }
         customers.act(&bank, slot)?;
         bank.advance(86_400 / SLOTS_PER_DAY)?;
-        app.sync()?;
+        // The wallet stays open for as long as the app's connection lasts.
         wallet.connect()?;
+        app.sync(|| wallet.serve())?;
         if slot % SLOTS_PER_PAYMENT == SLOTS_PER_PAYMENT / 2 {
             trade(&app, &mut wallet)?;
         }
         wallet.disconnect()?;
+        if (slot + 1) % SLOTS_PER_DAY == 0 {
+            totals.push(app_meter.bytes() + wallet_meter.bytes());
+        }
     }
     let month = |meter: &Meter, first: u64| (meter.bytes() - first) * 30 / u64::from(args.days);
     let month = [month(app_meter, first_sync[0]), month(&wallet_meter, first_sync[1])];
@@ -134,6 +141,7 @@ fn measure(count: u32, args: &MeshArgs, progress: &Progress) -> Result<Size> {
         month_bytes: month[0].max(month[1]),
         app_month_bytes: month[0],
         wallet_month_bytes: month[1],
+        daily_bytes: totals.windows(2).map(|pair| pair[1] - pair[0]).collect(),
         gateway_bytes_per_payment,
         freezes_live: customers.freezes_live(),
         freezes_known: app.alerts()?.min(wallet.alerts()?).min(known_to_new),
@@ -151,7 +159,7 @@ fn trade(app: &Phone, wallet: &mut Wallet) -> Result<()> {
         })?;
     }
     until("a limit is renewed", || wallet.serve().and_then(|()| wallet.can_pay()))?;
-    app.rest()
+    app.rest(|| wallet.serve())
 }
 
 /// Connects new wallets, each of which pays the next. Returns the gateway's output per payment, and

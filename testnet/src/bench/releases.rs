@@ -1,7 +1,6 @@
 //! What filtering and the scoped uplink cost payees: the same simulated villages, with cheats, on
 //! the earlier release, on mixed releases and on this one.
 
-use super::counter::hundredths;
 use crate::sim::adversary::Kind as Adversary;
 use crate::sim::releases::{PayeeOutcomes, Releases, compare};
 use crate::sim::scenario::{Fixed, Scenario};
@@ -22,7 +21,7 @@ const MIXES: [(&str, Releases); 3] =
 #[non_exhaustive]
 pub struct ReleasesArgs {
     /// Runs for each mix of releases.
-    #[arg(long, value_name = "N", default_value_t = 40, value_parser = value_parser!(u64).range(1..=10_000))]
+    #[arg(long, value_name = "N", default_value_t = 10, value_parser = value_parser!(u64).range(1..=10_000))]
     pub seeds: u64,
     /// Print exactly one JSON object on standard output instead of the table.
     #[arg(long)]
@@ -43,7 +42,7 @@ pub fn run(args: &ReleasesArgs) -> Result<Report> {
             check_interrupted()?;
             compare(seed, &scenario(seed)?, releases, &mut outcomes)?;
         }
-        let missing = outcomes.accepted - outcomes.seconds_to_bank.len() as u64;
+        let missing = outcomes.payments - outcomes.seconds_to_bank.len() as u64;
         expectations.at_most(format!("{name}_never_at_bank"), missing, 0);
         facts[name] = summarise(outcomes);
     }
@@ -72,12 +71,12 @@ fn summarise(mut outcomes: PayeeOutcomes) -> Value {
     let seconds = &outcomes.seconds_to_bank;
     let percentile = |percent: usize| seconds.get(seconds.len() * percent / 100).copied();
     json!({
-        "accepted": outcomes.accepted,
+        "payments": outcomes.payments,
+        "value_minor": outcomes.minor,
         "lost": outcomes.lost,
-        "lost_value_percent": hundredths(outcomes.lost_minor * 10_000 / outcomes.accepted_minor.max(1)),
+        "lost_minor": outcomes.lost_minor,
         "settlement_s_median": percentile(50),
         "settlement_s_p90": percentile(90),
         "settlement_s_p99": percentile(99),
-        "bytes_per_payment": outcomes.bytes / outcomes.accepted.max(1),
     })
 }

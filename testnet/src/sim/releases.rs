@@ -2,7 +2,6 @@
 //! what the drivers of the others tell their engines. [`compare`] measures what the difference
 //! costs payees.
 
-use super::identity::START;
 use super::random::{Dice, Purpose};
 use super::scenario::Scenario;
 use super::world::World;
@@ -100,18 +99,17 @@ impl World {
     }
 }
 
-/// What became of the payments that honest payees accepted.
+/// What became of the payments that honest payees accepted or were paid. A payee that is online
+/// may first hear of a payment when it is settled, and then never accepts it.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PayeeOutcomes {
-    pub(crate) accepted: u64,
-    pub(crate) accepted_minor: u64,
+    pub(crate) payments: u64,
+    pub(crate) minor: u64,
     /// Payments that were not paid in full once all claims had ended.
     pub(crate) lost: u64,
     pub(crate) lost_minor: u64,
-    /// From acceptance until the payment was durable at its bank, which then decides at once.
+    /// From signing until the payment was durable at its bank, which then decides at once.
     pub(crate) seconds_to_bank: Vec<u64>,
-    /// Bytes sent on all links.
-    pub(crate) bytes: u64,
 }
 
 /// Runs a scenario with a fixed mix of releases and adds its payees' outcomes.
@@ -126,27 +124,27 @@ pub(crate) fn compare(
     if let Some(violation) = &world.violation {
         bail!("seed {seed} with {releases:?}: {violation}");
     }
-    total.bytes += world.counters.bytes + world.counters.gossip_bytes;
     for (id, payment) in &world.truth.payments {
         let is_honest = payment.payee.is_some_and(|it| world.nodes[it as usize].is_honest());
-        let accepted_ms = payment.accepted_ms.filter(|_| is_honest && payment.pays);
         let at = world.hosts.iter().position(|host| host.number == payment.author.bank);
-        let (Some(accepted_ms), Some(at), false) = (accepted_ms, at, payment.refused) else {
+        let Some(at) = at.filter(|_| is_honest && payment.pays && !payment.refused) else {
             continue;
         };
         let books = &world.truth.books[at];
-        let entry = world.hosts[at].bank.as_ref().and_then(|bank| bank.entry(id));
-        let (amount, paid) =
-            entry.map_or((0, 0), |it| (it.header.header.amount.minor(), it.paid.minor()));
-        total.accepted += 1;
-        total.accepted_minor += amount;
-        if books.outcomes.get(id) != Some(&Outcome::Settled) {
-            total.lost += 1;
-            total.lost_minor += amount.saturating_sub(paid);
+        let is_settled = books.outcomes.get(id) == Some(&Outcome::Settled);
+        if !is_settled && payment.accepted_ms.is_none() {
+            continue;
         }
-        let accepted_at = u64::from(START) + accepted_ms / 1_000;
-        let received = books.received.get(id);
-        total.seconds_to_bank.extend(received.map(|at| at.saturating_sub(accepted_at)));
+        total.payments += 1;
+        total.lost += u64::from(!is_settled);
+        let entry = world.hosts[at].bank.as_ref().and_then(|bank| bank.entry(id));
+        let Some((entry, received)) = entry.zip(books.received.get(id)) else { continue };
+        let header = &entry.header.header;
+        total.minor += header.amount.minor();
+        if !is_settled {
+            total.lost_minor += header.amount.minor().saturating_sub(entry.paid.minor());
+        }
+        total.seconds_to_bank.push(received.saturating_sub(header.time.into()));
     }
     Ok(())
 }

@@ -70,7 +70,7 @@ impl Engine {
             alerts: replica.alerts_len(),
             alerts_as_of: self.mesh_state.alerts_as_of,
             carried_bytes: self.links.carrier.used(now),
-            payers_waiting: self.links.carrier.waiting(),
+            payers_waiting: self.links.carrier.waiting(now, replica, &self.own_keys()),
             limits_reached: self.caps.with(replica),
             ..MeshStatus::default()
         };

@@ -90,7 +90,10 @@ impl Links {
     fn exempts_earlier(&self, replica: &Replica, id: LinkId, full_sync: FullSync) -> bool {
         match full_sync {
             FullSync::Anybody => true,
-            FullSync::Customers => self.honest_peer(replica, id).is_some(),
+            FullSync::Customers => {
+                let is_box = |link: &Link| link.role == Some(LinkRole::VillageBox);
+                self.honest_peer(replica, id).is_some() || self.links.get(&id).is_some_and(is_box)
+            }
             FullSync::Listed => false,
         }
     }
@@ -214,8 +217,10 @@ impl Links {
                 true => status.earlier_peers_filtered += usize::from(link.is_earlier_full_node()),
                 false => status.full_sync_peers += 1,
             }
+            // A box of an earlier release cannot ask, and looks like any other full node.
+            let may_be_box = !link.watches.is_empty() || link.is_earlier_full_node();
             let is_unknown =
-                |key: &AuthorId| !link.watches.is_empty() && !replica.is_certified(key);
+                |key: &AuthorId| may_be_box && link.role.is_none() && !replica.is_certified(key);
             status.unknown_boxes.extend(link.proven.filter(is_unknown).map(|key| (*id, key)));
         }
     }

@@ -55,7 +55,6 @@ pub(crate) struct Carrier {
     pending: BTreeMap<AuthorId, Pending>,
     /// Other people's cached items that the bank has been given.
     pub(super) reported: BTreeSet<Key>,
-    waiting: usize,
 }
 
 impl Carrier {
@@ -71,8 +70,25 @@ impl Carrier {
         if self.usage.day == now / DAY_S { self.usage.bytes } else { 0 }
     }
 
-    pub(crate) fn waiting(&self) -> usize {
-        self.waiting
+    /// How many other payers have entries to offer for which the budget has no room.
+    pub(crate) fn waiting(&self, now: u32, replica: &Replica, own: &BTreeSet<Key>) -> usize {
+        if !self.is_metered() {
+            return 0;
+        }
+        let own = payers(own);
+        self.due(now, replica).filter(|it| !own.contains(it) && !self.fits(now, it)).count()
+    }
+
+    /// The authors whose entries the uplink should offer now.
+    fn due<'a>(&'a self, now: u32, replica: &'a Replica) -> impl Iterator<Item = &'a AuthorId> {
+        let due = replica.undecided().filter(move |(author, state)| {
+            self.pending.get(*author).is_none_or(|pending| pending.is_due(state, now))
+        });
+        due.map(|(author, _)| author)
+    }
+
+    fn fits(&self, now: u32, author: &AuthorId) -> bool {
+        self.room(now) >= CARRY_ESTIMATE_BYTES && self.has_share(now, author)
     }
 
     pub(super) fn room(&self, now: u32) -> u32 {
@@ -142,13 +158,10 @@ impl Carrier {
         replica: &Replica,
         own: &BTreeSet<Key>,
     ) -> Option<UplinkDemand> {
-        let (own, has_room) = (payers(own), self.room(now) >= CARRY_ESTIMATE_BYTES);
-        let due = replica.undecided().filter(|(author, state)| {
-            self.pending.get(*author).is_none_or(|pending| pending.is_due(state, now))
-        });
-        let demands = due.filter_map(|(author, _)| match own.contains(author) {
+        let own = payers(own);
+        let demands = self.due(now, replica).filter_map(|author| match own.contains(author) {
             true => Some(UplinkDemand::Own),
-            false => (has_room && self.has_share(now, author)).then_some(UplinkDemand::Others),
+            false => self.fits(now, author).then_some(UplinkDemand::Others),
         });
         demands.min()
     }
@@ -189,9 +202,8 @@ impl Carrier {
         others.retain(|(_, author, _)| self.has_share(now, author));
         others.order_by(|(rank, ..)| *rank);
         others.truncate((self.room(now) / CARRY_ESTIMATE_BYTES) as usize);
-        self.waiting = due - others.len();
         // A budget of zero is the owner's choice, and no limit that was reached.
-        if self.waiting > 0 && self.budget > Some(0) {
+        if others.len() < due && self.budget > Some(0) {
             step.reached(Cap::CarryBudget);
         }
         chosen.extend(others.into_iter().map(|(_, author, state)| (author, state)));

@@ -10,6 +10,7 @@ use crate::limits::{ANSWER_SOON_MS, PUBLISH_ITEMS_MAX};
 use crate::output::Payload;
 use crate::step::Step;
 use alloc::vec::Vec;
+use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::Replica;
 use hundi_ledger::sync::{Out, TAG_ITEM};
 
@@ -71,6 +72,18 @@ impl Links {
             link.telling.before_turn = link.telling.sent;
         }
         step.send(id, Payload::Message(message));
+    }
+
+    /// Confirms a gateway's notification even if its payment is known. A phone on mobile data
+    /// disconnects before the next regular session, and would be sent it at every connection.
+    pub(super) fn confirm_notification(&mut self, now_ms: u64, id: LinkId, message: &[u8]) {
+        let is_idle = self.links.get(&id).is_some_and(|link| link.session.is_none());
+        let item =
+            message.strip_prefix(&[TAG_ITEM]).filter(|_| is_idle && self.is_scoped_to_self(id));
+        if item.is_some_and(|item| matches!(Item::decode(&self.network, item), Ok(Item::Entry(_))))
+        {
+            self.answer_soon(now_ms, id);
+        }
     }
 
     /// The peer has told this device something: it hears soon that it has arrived.

@@ -141,6 +141,24 @@ fn box_gets_idle_villagers_limits_once_the_bank_names_it() {
 }
 
 #[test]
+fn box_of_an_earlier_release_gets_everything_again_once_the_bank_names_it() {
+    let (mut world, gateway) = bank(FullSync::Customers);
+    let config = Config { is_box: true, ..Config::default() };
+    let village_box = world.add_with(Some(200), config, Default::default());
+    world.control(village_box, Control::EarlierRelease);
+    let link = world.connect(village_box, gateway, Over::Gossip);
+    world.pass(60);
+    assert_eq!(world.known(village_box).len(), 1);
+    assert_eq!(world.mesh_status(gateway).unknown_boxes, [(link, author(200))]);
+
+    world.control(gateway, Control::Role { link, role: LinkRole::VillageBox });
+    world.pass(60);
+    world.assert_converged();
+    let status = world.mesh_status(gateway);
+    assert_eq!((status.full_sync_peers, status.unknown_boxes.len()), (1, 0));
+}
+
+#[test]
 fn new_device_gets_its_first_grant_through_an_enrolled_neighbour() {
     let (mut world, gateway) = bank(FullSync::Listed);
     let (neighbour, newcomer) =

@@ -2,10 +2,11 @@
 
 use crate::bank::author;
 use crate::world::World;
-use hundi_engine::Control;
 use hundi_engine::control::{FullSync, UplinkDemand};
+use hundi_engine::{Command, Control, ask};
 use hundi_ledger::id::Hash;
 use hundi_ledger::record::checkpoint::Outcome;
+use hundi_ledger::replica::Key;
 use std::ops::Range;
 
 const CARRIER: u8 = 1;
@@ -73,6 +74,18 @@ fn carrier_hands_in_strangers_payments_and_brings_the_outcomes_back() {
 }
 
 #[test]
+fn notification_of_a_known_payment_is_confirmed_before_an_idle_phone_disconnects() {
+    let (mut world, [gateway, _, shop], payments) = market();
+    let key = Key::Entry(author(PAYERS.start), payments[0]);
+    let items = vec![world.devices[shop].store.items[&key].clone()];
+    let link = world.connect_uplink(shop, gateway);
+    world.pass(2);
+    world.command(gateway, Command::Tell(ask::Tell { link, items }));
+    world.pass(1);
+    assert_eq!(world.devices[gateway].engine.peers()[0].told, 1);
+}
+
+#[test]
 fn budget_defers_strangers_payments_to_the_next_days() {
     const BUDGET: u32 = 6_000;
     let (mut world, [gateway, carrier, _], payments) = market();
@@ -100,6 +113,7 @@ fn wifi_only_still_sends_own_payments() {
     let (mut world, [gateway, carrier, shop], payments) = market();
     set_budget(&mut world, carrier, Some(0));
     assert_eq!(demand(&world, carrier), None);
+    assert_eq!(world.mesh_status(carrier).payers_waiting, payments.len());
     let payer = world.add(40, 1_000);
     world.publish(gateway, world.records(40, 1_000));
     let own = [world.pay_at_stall(carrier, shop, 50), world.pay_at_stall(payer, carrier, 60)];

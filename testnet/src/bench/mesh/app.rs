@@ -23,7 +23,7 @@ impl Phone {
             Ok(left >= Some(PAYMENT_MINOR) && phone.alerts_as_of()?.is_some())
         })?;
         phone.report_platform(false)?;
-        phone.rest().map(|()| phone)
+        phone.rest(|| Ok(())).map(|()| phone)
     }
 
     fn report_platform(&self, is_foreground: bool) -> Result<Value> {
@@ -50,16 +50,21 @@ impl Phone {
     }
 
     /// Makes the connection that is due every half hour.
-    pub(super) fn sync(&self) -> Result<()> {
+    pub(super) fn sync(&self, mut meanwhile: impl FnMut() -> Result<()>) -> Result<()> {
         let before = self.alerts_as_of()?;
         self.call("/app/sync", json!({}))?;
-        until("the app has synced", || Ok(self.alerts_as_of()? > before))?;
-        self.rest()
+        until("the app has synced", || {
+            meanwhile().and_then(|()| Ok(self.alerts_as_of()? > before))
+        })?;
+        self.rest(meanwhile)
     }
 
     /// Waits until the app has closed its idle link.
-    pub(super) fn rest(&self) -> Result<()> {
-        until("the app disconnects", || Ok(self.get("/v1/data-plan")?["is_resting"] == true))
+    pub(super) fn rest(&self, mut meanwhile: impl FnMut() -> Result<()>) -> Result<()> {
+        until("the app disconnects", || {
+            meanwhile()?;
+            Ok(self.get("/v1/data-plan")?["is_resting"] == true)
+        })
     }
 
     pub(super) fn request(&self) -> Result<Value> {

@@ -11,11 +11,7 @@ use hundi_node::daemon::Clock;
 use serde_json::{Value, json};
 use std::io::ErrorKind;
 use std::net::{SocketAddr, TcpStream};
-use std::time::{Duration, Instant};
 use tokio_tungstenite::tungstenite::{self, Message, WebSocket};
-
-/// How long an open wallet stays connected after its session, for news from the bank.
-const LINGER: Duration = Duration::from_millis(200);
 
 pub(super) struct Wallet {
     device: Phone,
@@ -115,8 +111,7 @@ impl Wallet {
     }
 
     pub(super) fn disconnect(&mut self) -> Result<()> {
-        let since = Instant::now();
-        until("a wallet is idle", || self.serve().map(|()| since.elapsed() >= LINGER))?;
+        self.serve()?;
         self.socket = None;
         self.call(CallKind::Disconnected(BANK.into()), &[]).map(drop)
     }

@@ -105,8 +105,10 @@ fn a_delegate_pays_without_the_bank() {
     asha.write("[name=offline]", "80").unwrap();
     asha.press("Save").unwrap();
     let left = "return import('/page/features/offline-key/keys.js').then(({ balanceOf, keyOf }) => \
-        balanceOf(keyOf(JSON.parse(localStorage.family).mandates[0]))?.left_minor)";
-    ravi.until(|| Ok(ravi.run(left)? == 8_000), "a key with a limit").unwrap();
+        balanceOf(keyOf(JSON.parse(localStorage.family).mandates[0])))";
+    let is_ready =
+        |it: serde_json::Value| it["left_minor"] == 8_000 && it["name"] == "Asha via Ravi";
+    ravi.until(|| Ok(is_ready(ravi.run(left)?)), "a key with a limit and a name").unwrap();
     keeps_page(&ravi);
     bank.close().unwrap();
     ravi.reload().unwrap();
