@@ -202,7 +202,7 @@ fn colluders_draw_on_the_guarantee_and_no_more() {
     assert!(held(4, &parts).guaranteed > 0);
 }
 
-/// What shows a bug: the first of these seeds and scenarios that fails must fail in the right way.
+/// What shows a bug: the first of these seeds that its checker fails must fail in the right way.
 fn catch(bug: Bug) -> Invariant {
     let faults = match bug {
         Bug::IgnoresReadErrors => {
@@ -228,9 +228,9 @@ fn catch(bug: Bug) -> Invariant {
     });
     for seed in 1..=40 {
         let run = run(seed, &scenario(seed, parts.clone()), Some(bug)).unwrap();
-        if let Some(violation) = run.violation {
-            let audited = violation.what.starts_with("auditor: ");
-            assert_eq!(audited, bug == Bug::ChangesAnswers, "{violation}");
+        let Some(violation) = run.violation else { continue };
+        // Only the auditor sees changed answers. It may also find what the simulator must catch.
+        if violation.what.starts_with("auditor: ") == (bug == Bug::ChangesAnswers) {
             return violation.invariant;
         }
     }

@@ -8,11 +8,13 @@ use crate::facts::{ItemNumber, Moment, NodeFacts};
 use crate::known::DecodedFacts;
 use crate::records::{Author, Record, SignedHeader};
 use crate::run::{Bank, Broken, Invariant};
+use crate::sync::position;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 /// I6: once a network is quiet and two headers that contradict each other and travel, or a proof of them, are
 /// held by honest nodes of one component, all of these hold a proof, if the author is certified there.
+/// Outside its scope, a node needs a proof only while it is a live alert, which the simulator checks.
 pub(crate) fn spread(known: &DecodedFacts<'_>) -> Vec<Broken> {
     let (mut found, mut joined) = (Vec::new(), Joined::default());
     for moment in known.facts.moments.iter().filter(|moment| moment.quiet) {
@@ -23,7 +25,10 @@ pub(crate) fn spread(known: &DecodedFacts<'_>) -> Vec<Broken> {
         for nodes in components.values() {
             let cores: Vec<_> = nodes.iter().filter_map(|node| joined.of(known, node)).collect();
             for (author, pair) in contradictions(known, nodes, &cores) {
-                let without = nodes.iter().filter(|node| !holds_proof(known, node, author));
+                let place = position(&known.network.id, &author.to_bytes());
+                let in_scope =
+                    nodes.iter().filter(|it| it.scope.is_none_or(|it| it.contains(place)));
+                let without = in_scope.filter(|node| !holds_proof(known, node, author));
                 for node in without {
                     let what = format!(
                         "node {} holds no proof of a contradiction in its component",

@@ -155,7 +155,8 @@ impl World {
         let (first, _, engine) = whole.first()?;
         let proven = |engine: &hundi_engine::Engine| engine.status().proven;
         let held = proven(engine);
-        let other = engines.iter().find(|(_, _, it)| proven(it) != held);
+        // A small phone needs only the live alerts.
+        let other = whole.iter().find(|(_, _, it)| proven(it) != held);
         if let Some((other, ..)) = other {
             let what = format!("nodes {first} and {other} hold other proofs");
             return Some((Invariant::Evidence, what));
