@@ -134,13 +134,9 @@ async fn a_trace_leads_to_the_unit_of_work_and_tells_nothing_about_anybody() {
     })
     .await
     .unwrap();
-    let author = payer.author;
-    let knows = move |engine: &engine::Engine, shelf: &dyn hundi_ledger::replica::Shelf| {
-        engine.author(&author, shelf).is_some_and(|held| held.grants().count() == 2)
-    };
-    while !carrier.ask(knows).await.unwrap() {
-        tokio::time::sleep(std::time::Duration::from_millis(20)).await;
-    }
+    // A stranger gets no grants from the gateway.
+    let items = container::decode(&api.download("/v1/records")).unwrap().items;
+    carrier.command(ask::Publish { items }).await.unwrap();
     let carried = payer.pay(&payee, CARRIED_MINOR);
     let items = vec![carried.item.clone()];
     carrier.command(ask::Publish { items }).await.unwrap();
