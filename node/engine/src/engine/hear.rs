@@ -11,6 +11,7 @@ use crate::output::{Payload, Published};
 use crate::post::Mailbox;
 use crate::step::Step;
 use alloc::vec::Vec;
+use hundi_ledger::id::AuthorId;
 use hundi_ledger::offer::Offer;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::sync::Out;
@@ -40,6 +41,13 @@ impl Engine {
         // A box hears of them when it has proved its key.
         let Some(wallet) = self.wallet.as_ref().filter(|_| !self.links.is_box(id)) else { return };
         for offer in wallet.unanswered_offers(self.relay.replica(), step) {
+            step.send(id, Payload::Message(offer));
+        }
+    }
+
+    fn offer_settled(&self, step: &mut Step<'_>, id: LinkId, payee: AuthorId) {
+        let Some(wallet) = self.wallet.as_ref().filter(|_| !self.links.is_box(id)) else { return };
+        for offer in wallet.settled_offers(self.relay.replica(), step, payee) {
             step.send(id, Payload::Message(offer));
         }
     }
@@ -74,6 +82,7 @@ impl Engine {
             Some(PeerMessage::Posted(posted)) => self.hear_page(step, id, posted),
             Some(PeerMessage::Proved(author)) => {
                 self.show_card(step, author);
+                self.offer_settled(step, id, author);
                 self.watch_neighbours(step);
             }
             Some(PeerMessage::Card { payer, sealed }) => {
@@ -139,9 +148,13 @@ impl Engine {
                 wallet.all_carried(step, replica, peer, compared);
             });
         }
-        self.links.push(step, self.relay.replica(), id, &self.own_keys());
         if self.links.is_scoped_to_self(id) {
+            let replica = self.relay.replica();
+            let own = self.wallet.iter().flat_map(|it| it.keys_for_bank(replica, step)).collect();
+            self.links.push(step, replica, id, &own);
             self.watch_neighbours(step);
+        } else {
+            self.links.push(step, self.relay.replica(), id, &self.own_keys());
         }
         if !was_met {
             self.village_meets(step, id);

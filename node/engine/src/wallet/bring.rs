@@ -60,6 +60,22 @@ impl Wallet {
         keys
     }
 
+    /// The part of [`Wallet::own_keys`] that a gateway needs. A payment made online never gets a
+    /// receipt, and would otherwise be uploaded at every connection until its claims end.
+    pub(crate) fn keys_for_bank(&self, replica: &Replica, shelf: &dyn Shelf) -> Vec<Key> {
+        let held = checkpoint(replica, shelf, &self.keys.author);
+        let is_with_bank = |record: &Record| {
+            record.awaits_only_payee()
+                && !held.is_some_and(|it| it.asks_for(record.sequence(), &record.id))
+        };
+        let mut keys = self.own_keys();
+        keys.retain(|key| match key {
+            Key::Entry(_, id) => !self.records.get(id).is_some_and(is_with_bank),
+            _ => true,
+        });
+        keys
+    }
+
     /// The entries that this device keeps although the bank has decided them: its own, and those that pay it, until
     /// claims end.
     pub(crate) fn kept_keys(&self) -> impl Iterator<Item = Key> {

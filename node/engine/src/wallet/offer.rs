@@ -2,12 +2,13 @@
 //! there is no link.
 
 use super::Wallet;
+use super::record::Record;
 use crate::limits::OFFERS_PER_LINK_MAX;
 use crate::message::{Message, Reply};
 use crate::offer;
 use alloc::vec::Vec;
 use hundi_ledger::codec::List;
-use hundi_ledger::id::Hash;
+use hundi_ledger::id::{AuthorId, Hash};
 use hundi_ledger::offer::Offer;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::{Key, Replica, Shelf};
@@ -40,10 +41,31 @@ impl Wallet {
         Some(Message::Offer(offer).encode())
     }
 
-    /// The offers of what its payees have not answered, for a link that has come up.
+    /// The offers of undecided payments without an answer, for a link that has come up.
     pub(crate) fn unanswered_offers(&self, replica: &Replica, shelf: &dyn Shelf) -> Vec<Vec<u8>> {
-        let unanswered = self.unanswered.values().take(OFFERS_PER_LINK_MAX);
-        unanswered.filter_map(|id| self.offer_of(replica, shelf, id)).collect()
+        self.offers_where(replica, shelf, |record| !record.awaits_only_payee())
+    }
+
+    /// The offers of settled payments that `payee` has not answered. Nobody else would take them.
+    pub(crate) fn settled_offers(
+        &self,
+        replica: &Replica,
+        shelf: &dyn Shelf,
+        payee: AuthorId,
+    ) -> Vec<Vec<u8>> {
+        self.offers_where(replica, shelf, |record| {
+            record.awaits_only_payee() && record.party.is_some_and(|party| party.author == payee)
+        })
+    }
+
+    fn offers_where(
+        &self,
+        replica: &Replica,
+        shelf: &dyn Shelf,
+        is_due: impl Fn(&Record) -> bool,
+    ) -> Vec<Vec<u8>> {
+        let due = self.unanswered.values().filter(|id| self.records.get(id).is_some_and(&is_due));
+        due.take(OFFERS_PER_LINK_MAX).filter_map(|id| self.offer_of(replica, shelf, id)).collect()
     }
 
     /// An offer of an own payment, with all that its payee needs to judge it; none once it is

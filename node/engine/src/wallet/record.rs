@@ -147,6 +147,11 @@ impl Record {
         self.outgoing && self.party.is_some() && self.verdict.is_none() && self.is_open()
     }
 
+    /// Whether the bank has settled it, so that only its payee still has to hear of it.
+    pub(super) fn awaits_only_payee(&self) -> bool {
+        self.is_unanswered() && self.outcome == Some(Outcome::Settled)
+    }
+
     /// Whether its payee has refused it with a signature.
     pub(super) fn is_refused(&self) -> bool {
         self.verdict.is_some_and(|verdict| verdict != PayeeVerdict::Accepted)

@@ -5,7 +5,7 @@ use crate::world::World;
 use hundi_engine::control::{FullSync, UplinkDemand};
 use hundi_engine::{Command, Control, ask};
 use hundi_ledger::id::Hash;
-use hundi_ledger::record::checkpoint::Outcome;
+use hundi_ledger::record::checkpoint::{Outcome, marked_lacking};
 use hundi_ledger::replica::Key;
 use std::ops::Range;
 
@@ -83,6 +83,48 @@ fn notification_of_a_known_payment_is_confirmed_before_an_idle_phone_disconnects
     world.command(gateway, Command::Tell(ask::Tell { link, items }));
     world.pass(1);
     assert_eq!(world.devices[gateway].engine.peers()[0].told, 1);
+}
+
+/// A phone that has paid online, so that the payment is settled and has no receipt.
+fn settled_online() -> (World, [usize; 3], Hash) {
+    let mut world = World::new();
+    let gateway = world.add_filtering_gateway(1, FullSync::Listed);
+    world.publish(gateway, world.records(CARRIER, 1_000));
+    let (payer, shop) = (world.add(CARRIER, 1_000), world.add(SHOP, 1_000));
+    let id = world.paid(payer, shop, 100);
+    world.call_bank(payer, gateway);
+    world.decide(gateway, CARRIER, id, Outcome::Settled);
+    world.call_bank(payer, gateway);
+    assert_eq!(world.word(payer, &id), "settled");
+    (world, [gateway, payer, shop], id)
+}
+
+#[test]
+fn settled_payment_is_not_uploaded_again() {
+    let (mut world, [gateway, payer, _], _) = settled_online();
+    world.publish(gateway, world.records(3, 1_000));
+    let idle = world.add(3, 1_000);
+    world.call_bank(idle, gateway);
+    assert_eq!(world.call_bank(payer, gateway), world.call_bank(idle, gateway));
+}
+
+#[test]
+fn settled_payment_is_still_offered_to_its_payee() {
+    let (mut world, [_, payer, shop], id) = settled_online();
+    world.meet(payer, shop, 1);
+    assert_eq!(world.word(shop, &id), "settled");
+}
+
+#[test]
+fn settled_payment_without_a_receipt_is_uploaded_again_if_the_bank_has_lost_it() {
+    let (mut world, [_, payer, _], id) = settled_online();
+    let restored = world.add_filtering_gateway(1, FullSync::Listed);
+    let lacking = world.bank.checkpoint_with(author(CARRIER), 2, Some((0, id)), &[], |it| {
+        it.salt = marked_lacking(it.salt);
+    });
+    world.publish(restored, [world.records(CARRIER, 1_000), vec![lacking]].concat());
+    world.call_bank(payer, restored);
+    assert_eq!(world.told(restored), [id].into());
 }
 
 #[test]
