@@ -26,15 +26,22 @@ use wallet::Wallet;
 const FIRST_SYNC_BYTES_MAX: u64 = 1_000_000;
 const MONTH_BYTES_MAX: u64 = 15_000_000;
 const BYTES_PER_PAYMENT_MAX: u64 = 5_000;
+/// The last day's traffic against the first day's. A month cannot be extrapolated if it grows.
+const GROWTH_PERCENT_MAX: u64 = 10;
 
 /// A phone on mobile data connects every half hour.
 const SLOTS_PER_DAY: u32 = 48;
 /// Everybody pays, and so renews, twice a day.
 const SLOTS_PER_PAYMENT: u32 = SLOTS_PER_DAY / 2;
-const LIMIT_MINOR: u64 = 100_000;
+const LIMIT_MINOR: u64 = 128_000;
 /// One whole grant, so that each payment causes a renewal.
 const PAYMENT_MINOR: u64 = LIMIT_MINOR / 2;
-/// Web wallets that are connected while the gateway's output per payment is measured.
+/// A checkpoint names a device's last 64 entries. Every measured device first makes that many
+/// payments, so that its checkpoints are as large as a long-time customer's.
+const HISTORY_PAYMENTS: u64 = 64;
+/// Web wallets that pay while the gateway's output per payment is measured.
+const PAYING_WALLETS: usize = 4;
+/// Web wallets that are connected meanwhile.
 const CONNECTED_WALLETS: usize = 64;
 /// Only a stuck run waits this long.
 const TIMEOUT: Duration = Duration::from_secs(1_800);
@@ -69,8 +76,10 @@ struct Size {
     wallet_month_bytes: u64,
     /// Both devices together, on each day. It shows costs that grow with a device's history.
     daily_bytes: Vec<u64>,
-    /// Sent by the gateway to all connected devices, for a payment and its renewal.
+    /// Sent by the gateway to all connected devices.
     gateway_bytes_per_payment: u64,
+    /// The same for the payment that uses up a grant, with the renewal that follows.
+    gateway_bytes_per_payment_and_renewal: u64,
     freezes_live: u64,
     freezes_known: u64,
 }
@@ -90,10 +99,12 @@ pub fn run(args: &MeshArgs) -> Result<Report> {
     })?;
     let mut expectations = Expectations::default();
     for size in &sizes {
+        let (first, last) = (size.daily_bytes[0], size.daily_bytes[size.daily_bytes.len() - 1]);
         for (name, value, most) in [
             ("first_sync_bytes", size.first_sync_bytes, FIRST_SYNC_BYTES_MAX),
             ("month_bytes", size.month_bytes, MONTH_BYTES_MAX),
             ("gateway_bytes_per_payment", size.gateway_bytes_per_payment, BYTES_PER_PAYMENT_MAX),
+            ("growth_percent", last.saturating_sub(first) * 100 / first, GROWTH_PERCENT_MAX),
             ("freezes_unknown", size.freezes_live.saturating_sub(size.freezes_known), 0),
         ] {
             expectations.at_most(format!("{name}_at_{}", size.customers), value, most);
@@ -110,9 +121,11 @@ fn measure(count: u32, args: &MeshArgs, progress: &Progress) -> Result<Size> {
     let (app_meter, wallet_meter) = (&bank.origin, Meter::start(bank.public)?);
     let app = Phone::join(&bank)?;
     let mut wallet = Wallet::join(&bank, &wallet_meter, "Web wallet")?;
+    let first_sync_bytes = app_meter.bytes().max(wallet_meter.bytes());
+    trade(&app, &mut wallet, HISTORY_PAYMENTS)?;
     wallet.disconnect()?;
-    let first_sync = [app_meter.bytes(), wallet_meter.bytes()];
-    let mut totals = vec![first_sync[0] + first_sync[1]];
+    let before = [app_meter.bytes(), wallet_meter.bytes()];
+    let mut totals = vec![before[0] + before[1]];
     for slot in 0..args.days * SLOTS_PER_DAY {
         if slot % SLOTS_PER_DAY == 0 {
             progress.say(&format!("{count} customers: day {}", 1 + slot / SLOTS_PER_DAY));
@@ -123,7 +136,7 @@ fn measure(count: u32, args: &MeshArgs, progress: &Progress) -> Result<Size> {
         wallet.connect()?;
         app.sync(|| wallet.serve())?;
         if slot % SLOTS_PER_PAYMENT == SLOTS_PER_PAYMENT / 2 {
-            trade(&app, &mut wallet)?;
+            trade(&app, &mut wallet, 1)?;
         }
         wallet.disconnect()?;
         if (slot + 1) % SLOTS_PER_DAY == 0 {
@@ -131,40 +144,48 @@ fn measure(count: u32, args: &MeshArgs, progress: &Progress) -> Result<Size> {
         }
     }
     let month = |meter: &Meter, first: u64| (meter.bytes() - first) * 30 / u64::from(args.days);
-    let month = [month(app_meter, first_sync[0]), month(&wallet_meter, first_sync[1])];
+    let month = [month(app_meter, before[0]), month(&wallet_meter, before[1])];
     progress.say(&format!("{count} customers: {CONNECTED_WALLETS} connected wallets"));
-    let (gateway_bytes_per_payment, known_to_new) = connected_crowd(&bank)?;
+    let ([gateway_bytes_per_payment, gateway_bytes_per_payment_and_renewal], known_to_new) =
+        connected_crowd(&bank)?;
     Ok(Size {
         customers: count,
         active_customers: customers.active(),
-        first_sync_bytes: first_sync[0].max(first_sync[1]),
+        first_sync_bytes,
         month_bytes: month[0].max(month[1]),
         app_month_bytes: month[0],
         wallet_month_bytes: month[1],
         daily_bytes: totals.windows(2).map(|pair| pair[1] - pair[0]).collect(),
         gateway_bytes_per_payment,
+        gateway_bytes_per_payment_and_renewal,
         freezes_live: customers.freezes_live(),
         freezes_known: app.alerts()?.min(wallet.alerts()?).min(known_to_new),
     })
 }
 
-/// Each device pays the other, and waits for the outcome.
-fn trade(app: &Phone, wallet: &mut Wallet) -> Result<()> {
-    let sent = app.pay(&wallet.request()?)?;
-    let received = wallet.pay(&app.request()?)?;
-    for payment in [sent, received] {
-        until("a payment settles", || {
+/// Each device pays the other one grant in `count` payments, and waits for the outcomes.
+fn trade(app: &Phone, wallet: &mut Wallet, count: u64) -> Result<()> {
+    for batch in batches(count) {
+        let mut payments = Vec::new();
+        for _ in 0..batch {
+            payments.push(app.pay(&wallet.request(PAYMENT_MINOR / count)?)?);
+            payments.push(wallet.pay(&app.request(PAYMENT_MINOR / count)?)?);
+        }
+        until("the payments settle", || {
             wallet.serve()?;
-            Ok(app.is_settled(&payment) && wallet.is_settled(&payment))
+            Ok(payments.iter().all(|it| app.is_settled(it) && wallet.is_settled(it)))
         })?;
     }
-    until("a limit is renewed", || wallet.serve().and_then(|()| wallet.can_pay()))?;
+    // A bank stops renewing ahead of need once a device has many unexpired grants.
+    until("a limit is renewed", || {
+        wallet.serve().and_then(|()| Ok(wallet.left_minor()? >= PAYMENT_MINOR))
+    })?;
     app.rest(|| wallet.serve())
 }
 
-/// Connects new wallets, each of which pays the next. Returns the gateway's output per payment, and
-/// the fewest freezes that a wallet knew after its first session.
-fn connected_crowd(bank: &Bank) -> Result<(u64, u64)> {
+/// Connects new wallets, some of which pay. Returns the gateway's output per payment without and
+/// with a renewal, and the fewest freezes that a wallet knew after its first session.
+fn connected_crowd(bank: &Bank) -> Result<([u64; 2], u64)> {
     let (meter, mut wallets, mut known) = (Meter::start(bank.public)?, Vec::new(), u64::MAX);
     for number in 0..CONNECTED_WALLETS {
         let wallet = Wallet::join(bank, &meter, &format!("Shop {number}"))?;
@@ -172,21 +193,51 @@ fn connected_crowd(bank: &Bank) -> Result<(u64, u64)> {
         wallets.push(wallet);
         wallets.iter_mut().try_for_each(Wallet::serve)?;
     }
-    let before = meter.bytes_down();
+    for batch in batches(HISTORY_PAYMENTS) {
+        pay_shops(&mut wallets, 1, batch, PAYMENT_MINOR / HISTORY_PAYMENTS)?;
+    }
+    await_renewals(&mut wallets)?;
+    let start = meter.bytes_down();
+    pay_shops(&mut wallets, 2, 1, PAYMENT_MINOR / 2)?;
+    let paid = meter.bytes_down();
+    pay_shops(&mut wallets, 3, 1, PAYMENT_MINOR / 2)?;
+    await_renewals(&mut wallets)?;
+    let bytes = [paid - start, meter.bytes_down() - paid];
+    Ok((bytes.map(|bytes| bytes / PAYING_WALLETS as u64), known))
+}
+
+/// The first wallets each make `count` payments to a wallet of the `group`th set of equal size.
+/// Returns when both parties know the outcomes.
+fn pay_shops(wallets: &mut [Wallet], group: usize, count: u64, minor: u64) -> Result<()> {
     let mut payments = Vec::new();
-    for payer in 0..wallets.len() {
-        let payee = (payer + 1) % wallets.len();
-        let request = wallets[payee].request()?;
-        payments.push((payer, payee, wallets[payer].pay(&request)?));
+    for (payer, payee) in (0..PAYING_WALLETS).zip(group * PAYING_WALLETS..) {
+        for _ in 0..count {
+            let request = wallets[payee].request(minor)?;
+            payments.push(([payer, payee], wallets[payer].pay(&request)?));
+        }
     }
-    for (payer, payee, payment) in payments {
-        until("a payment settles and its payer's limit is renewed", || {
+    until("the payments settle", || {
+        wallets.iter_mut().try_for_each(Wallet::serve)?;
+        let mut is_known = |(parties, payment): &([usize; 2], String)| {
+            parties.iter().all(|party| wallets[*party].is_settled(payment))
+        };
+        Ok(payments.iter().all(&mut is_known))
+    })
+}
+
+fn await_renewals(wallets: &mut [Wallet]) -> Result<()> {
+    (0..PAYING_WALLETS).try_for_each(|payer| {
+        until("a limit is renewed", || {
             wallets.iter_mut().try_for_each(Wallet::serve)?;
-            let is_settled = [payer, payee].iter().all(|it| wallets[*it].is_settled(&payment));
-            Ok(is_settled && wallets[payer].can_pay()?)
-        })?;
-    }
-    Ok(((meter.bytes_down() - before) / CONNECTED_WALLETS as u64, known))
+            wallets[payer].has_both_grants()
+        })
+    })
+}
+
+/// Splits `count` payments into batches that a device may have unsettled at once.
+fn batches(count: u64) -> impl Iterator<Item = u64> {
+    const BATCH_SIZE: u64 = 8;
+    (0..count.div_ceil(BATCH_SIZE)).map(move |done| (count - done * BATCH_SIZE).min(BATCH_SIZE))
 }
 
 fn until(what: &str, mut holds: impl FnMut() -> Result<bool>) -> Result<()> {

@@ -67,8 +67,8 @@ impl Phone {
         })
     }
 
-    pub(super) fn request(&self) -> Result<Value> {
-        Ok(self.call("/v1/requests", json!({ "amount_minor": PAYMENT_MINOR }))?["uri"].take())
+    pub(super) fn request(&self, minor: u64) -> Result<Value> {
+        Ok(self.call("/v1/requests", json!({ "amount_minor": minor }))?["uri"].take())
     }
 
     /// Returns the payment's route.

@@ -3,7 +3,7 @@
 
 use super::bank::Bank;
 use super::meter::Meter;
-use super::{LIMIT_MINOR, PAYMENT_MINOR, until};
+use super::{PAYMENT_MINOR, until};
 use anyhow::{Context, Result, bail};
 use hundi_browser::call::{BANK, Call, CallKind};
 use hundi_browser::phone::Phone;
@@ -48,7 +48,7 @@ impl Wallet {
         wallet.call(CallKind::Joined { confirmed: true }, &[])?;
         wallet.connect()?;
         wallet.alerts_after_first_session = wallet.alerts()?;
-        until("a wallet has its limit", || wallet.serve().and_then(|()| wallet.can_pay()))?;
+        until("a wallet has its limit", || wallet.serve().and_then(|()| wallet.has_both_grants()))?;
         Ok(wallet)
     }
 
@@ -116,8 +116,8 @@ impl Wallet {
         self.call(CallKind::Disconnected(BANK.into()), &[]).map(drop)
     }
 
-    pub(super) fn request(&mut self) -> Result<Value> {
-        Ok(self.ask("/v1/requests", Some(json!({ "amount_minor": PAYMENT_MINOR })))?["uri"].take())
+    pub(super) fn request(&mut self, minor: u64) -> Result<Value> {
+        Ok(self.ask("/v1/requests", Some(json!({ "amount_minor": minor })))?["uri"].take())
     }
 
     /// Returns the payment's route.
@@ -130,10 +130,12 @@ impl Wallet {
         self.ask(payment, None).is_ok_and(|it| it["state"] == "settled")
     }
 
-    /// Whether more of its limit is left than one payment would leave without a renewal.
-    pub(super) fn can_pay(&mut self) -> Result<bool> {
-        let left = self.ask("/v1/balance", None)?["left_minor"].as_u64();
-        Ok(left > Some(LIMIT_MINOR - PAYMENT_MINOR))
+    pub(super) fn left_minor(&mut self) -> Result<u64> {
+        Ok(self.ask("/v1/balance", None)?["left_minor"].as_u64().unwrap_or(0))
+    }
+
+    pub(super) fn has_both_grants(&mut self) -> Result<bool> {
+        Ok(self.left_minor()? > PAYMENT_MINOR)
     }
 
     pub(super) fn alerts(&mut self) -> Result<u64> {
