@@ -39,6 +39,7 @@ mod restore;
 pub mod risk;
 pub mod scenario;
 mod schedule;
+pub(crate) mod settled_fork;
 mod setup;
 pub mod shrink;
 pub mod spread;

@@ -4,6 +4,7 @@
 use crate::sim::adversary::Kind as Adversary;
 use crate::sim::releases::{PayeeOutcomes, Releases, compare};
 use crate::sim::scenario::{Fixed, Scenario};
+use crate::sim::settled_fork;
 use crate::town::expect::Expectations;
 use crate::town::process::check_interrupted;
 use crate::town::progress::Progress;
@@ -15,6 +16,9 @@ use std::time::Instant;
 
 const MIXES: [(&str, Releases); 3] =
     [("earlier", Releases::EARLIER), ("mixed", Releases::MIXED), ("current", Releases::CURRENT)];
+
+/// How often the shops of the fork attack are online.
+const SYNC_MINUTES: [u32; 2] = [30, 240];
 
 /// Options of the bench.
 #[derive(Clone, Copy, Debug, Args)]
@@ -45,6 +49,10 @@ pub fn run(args: &ReleasesArgs) -> Result<Report> {
         let missing = outcomes.payments - outcomes.seconds_to_bank.len() as u64;
         expectations.at_most(format!("{name}_never_at_bank"), missing, 0);
         facts[name] = summarise(outcomes);
+        for minutes in SYNC_MINUTES {
+            facts[name][format!("forks_syncing_every_{minutes}_min")] =
+                settled_forks(args.seeds, releases, minutes)?;
+        }
     }
     Ok(Report { facts, expectations, elapsed_ms: progress.elapsed_ms(), ..Report::default() })
 }
@@ -64,6 +72,17 @@ fn scenario(seed: u64) -> Result<Scenario> {
         "ways": { "online": 8, "alone": 4 },
     });
     Scenario::of(seed, &Fixed { nodes: Some(24), parts: Some(parts), ..Fixed::default() })
+}
+
+fn settled_forks(seeds: u64, releases: Releases, sync_minutes: u32) -> Result<Value> {
+    let (mut accepted, mut lost) = (0, 0);
+    for seed in 1..=seeds {
+        check_interrupted()?;
+        let forks = settled_fork::run(seed, releases, sync_minutes)?;
+        (accepted, lost) = (accepted + forks.accepted, lost + forks.lost);
+    }
+    let tried = seeds * u64::from(settled_fork::SHOPS);
+    Ok(json!({ "tried": tried, "accepted": accepted, "lost": lost }))
 }
 
 fn summarise(mut outcomes: PayeeOutcomes) -> Value {

@@ -74,7 +74,11 @@ impl World {
     /// A world in which an experiment decides what happens: everybody is enrolled, nobody hears
     /// anybody, and nobody does anything.
     pub(super) fn staged(seed: u64, scenario: &Scenario) -> Result<Self> {
-        let mut world = Self::with_releases(seed, scenario.clone(), None, Releases::CURRENT)?;
+        Self::staged_with(seed, scenario, Releases::CURRENT)
+    }
+
+    pub(super) fn staged_with(seed: u64, scenario: &Scenario, releases: Releases) -> Result<Self> {
+        let mut world = Self::with_releases(seed, scenario.clone(), None, releases)?;
         world.phase = Phase::Staged;
         world.stage = Some(Stage::default());
         Ok(world)

@@ -1,0 +1,104 @@
+//! The attack that a filtering gateway makes easier. A cheat spends its whole limit, lets the
+//! payment settle, and then pays other shops from copies of the phone that were made before. A shop
+//! that replicates the bank holds the cheat's checkpoint and refuses. A filtered shop does not.
+
+use super::people::LIMIT;
+use super::random::{Dice, Purpose};
+use super::releases::Releases;
+use super::scenario::{Fixed, Scenario};
+use super::world::World;
+use anyhow::{Result, ensure};
+use hundi_ledger::record::checkpoint::Outcome;
+use serde_json::json;
+
+const GATEWAY: u32 = 0;
+const CHEAT: u32 = 1;
+const FIRST_PAYEE: u32 = 2;
+/// Shops that meet nobody but the cheat. Each has its own copy of the cheat's phone.
+pub(crate) const SHOPS: u32 = 12;
+const MINUTES_PER_VISIT: u32 = 10;
+const MINUTE_MS: u64 = 60_000;
+
+/// What the shops made of the forks. Each fork is one whole limit.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Forks {
+    pub(crate) accepted: u64,
+    /// Accepted, and not paid once all claims had ended.
+    pub(crate) lost: u64,
+}
+
+/// Runs the attack against shops that are online for one minute in every `sync_minutes`. The cheat
+/// waits until all have been online since the settlement, because any release accepts before that.
+pub(crate) fn run(seed: u64, releases: Releases, sync_minutes: u32) -> Result<Forks> {
+    let parts = json!({
+        "nodes": 2 + 2 * SHOPS, "gateways": 1, "banks": 1, "minutes": 60,
+        "expiry_minutes": 1_440, "claim_minutes": 10_080, "scope_bits": 0, "heals": false,
+        "radio": { "loss_percent": 0 }, "faults": {}, "adversaries": [], "ways": {},
+    });
+    let scenario = Scenario::of(seed, &Fixed { parts: Some(parts), ..Fixed::default() })?;
+    let mut world = World::staged_with(seed, &scenario, releases)?;
+    let (shop, copy) = (|at| FIRST_PAYEE + 1 + at, |at| FIRST_PAYEE + 1 + SHOPS + at);
+    world.pass(MINUTE_MS);
+    (0..SHOPS).try_for_each(|at| world.clone_phone(CHEAT, copy(at)))?;
+    pay_limit(&mut world, CHEAT, FIRST_PAYEE);
+    go_online(&mut world, [FIRST_PAYEE]);
+    ensure!(count(&world) == (1, 1), "the first payment is not settled");
+
+    let mut dice = Dice::new(seed, Purpose::Graph);
+    let phases: Vec<u64> = (0..SHOPS).map(|_| dice.below(sync_minutes.into())).collect();
+    for minute in 0..sync_minutes + SHOPS * MINUTES_PER_VISIT {
+        let is_due = |at: &u32| phases[*at as usize] == u64::from(minute % sync_minutes);
+        go_online(&mut world, (0..SHOPS).filter(is_due).map(shop));
+        let visit = minute.checked_sub(sync_minutes).filter(|it| it % MINUTES_PER_VISIT == 0);
+        if let Some(at) = visit.map(|it| it / MINUTES_PER_VISIT) {
+            pay_limit(&mut world, copy(at), shop(at));
+            world.throw_away(copy(at));
+        }
+    }
+    go_online(&mut world, (0..SHOPS).map(shop));
+    world.end_claims();
+    world.still_holds()?;
+    let (accepted, settled) = count(&world);
+    Ok(Forks { accepted: accepted - 1, lost: accepted - settled })
+}
+
+fn pay_limit(world: &mut World, payer: u32, payee: u32) {
+    world.ask(payee, payer, LIMIT);
+    for shown in world.read_requests() {
+        world.pay(shown);
+    }
+    world.begin_link([payer, payee], false, 30, 20_000);
+    world.pass(10_000);
+    world.cut_links(payer);
+}
+
+/// Connects phones to the gateway for one minute.
+fn go_online(world: &mut World, phones: impl IntoIterator<Item = u32>) {
+    for phone in phones {
+        world.begin_uplink(phone, GATEWAY, 100);
+    }
+    world.pass(MINUTE_MS);
+    world.cut_links(GATEWAY);
+}
+
+/// Counts the payments that were accepted, and those of them that are settled.
+fn count(world: &World) -> (u64, u64) {
+    let accepted = world.truth.payments.iter().filter(|(_, it)| it.accepted_by.is_some());
+    let outcomes = accepted.map(|(id, _)| world.truth.books[0].outcomes.get(id));
+    outcomes.fold((0, 0), |(accepted, settled), outcome| {
+        (accepted + 1, settled + u64::from(outcome == Some(&Outcome::Settled)))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn filtered_shops_accept_forks_only_until_the_proof_reaches_them() {
+        assert_eq!(run(1, Releases::EARLIER, 30).unwrap(), Forks::default());
+        // The first victim reports within 30 minutes, and all others hear within 30 more.
+        let accepted = run(1, Releases::CURRENT, 30).unwrap().accepted;
+        assert!((1..=6).contains(&accepted), "{accepted}");
+    }
+}
