@@ -145,3 +145,36 @@ impl Message {
         bytes
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use hundi_ledger::id::PublicKey;
+
+    #[test]
+    fn gateway_and_card_messages_decode_only_at_their_exact_length() {
+        let author = AuthorId { bank: BankNumber(1), key: PublicKey([2; 32]) };
+        let watched = alloc::vec![Watched { author, held: Some(Serial(3)) }; 2];
+        let proof =
+            GatewayProof { bank: author.bank, certificate: 1, signature: Signature([4; 64]) };
+        for message in [
+            Message::Watch(List::new(watched).unwrap()),
+            Message::GatewayProof(proof),
+            Message::Card { party: author, sealed: [5; SEALED_BYTES] },
+        ] {
+            let bytes = message.encode();
+            assert_eq!(Message::decode(&bytes).unwrap().encode(), bytes);
+            assert!((0..bytes.len()).all(|end| Message::decode(&bytes[..end]).is_err()));
+            assert!(Message::decode(&[&bytes[..], &[0]].concat()).is_err());
+        }
+    }
+
+    #[test]
+    fn oversized_request_for_grants_is_refused() {
+        const TOO_MANY: usize = WATCHED_PER_MESSAGE_MAX + 1;
+        let author = AuthorId { bank: BankNumber(1), key: PublicKey([2; 32]) };
+        let watched = alloc::vec![Watched { author, held: None }; TOO_MANY];
+        let list = codec::encode(&List::<_, TOO_MANY>::new(watched).unwrap());
+        assert!(Message::decode(&[&[TAG_WATCH], &list[..]].concat()).is_err());
+    }
+}

@@ -140,3 +140,19 @@ pub(super) fn import(client: &Client, file: &Path) -> Result<Report, Failure> {
     }
     Ok(Report { text: shown, ..report })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn truncated_export_is_detected() {
+        let all = [&3_u64.to_le_bytes()[..], b"abc", &2_u64.to_le_bytes(), b"de"].concat();
+        assert_eq!(split_volumes(&all), Some(vec![&b"abc"[..], b"de"]));
+        // A cut between two volumes shows as a short HTTP body instead.
+        for end in (1..all.len()).filter(|end| *end != 11) {
+            assert_eq!(split_volumes(&all[..end]), None, "{end}");
+        }
+        assert_eq!(split_volumes(&u64::MAX.to_le_bytes()), None);
+    }
+}

@@ -9,7 +9,7 @@ use hundi_engine::limits::OUTPUTS_MAX;
 use hundi_engine::{
     Answer, Command, Config, Engine, Input, Keys, LinkId, LinkKind, Output, Payload, Write,
 };
-use hundi_ledger::codec::{List, Text};
+use hundi_ledger::codec::{List, Text, encode};
 use hundi_ledger::id::{AuthorId, Hash};
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::item::Item;
@@ -287,6 +287,22 @@ pub(crate) fn seeds() -> Vec<Vec<u8>> {
     let crashed: Vec<u8> =
         start().into_iter().chain(both(70, 15)).chain([12 << 1, 0, 0, 8]).chain(talk()).collect();
     vec![whole, crashed]
+}
+
+/// A link that receives a request for grants, a gateway's proof or a truncated card.
+pub(crate) fn message_seeds() -> Vec<Vec<u8>> {
+    let author = world::world().payer;
+    let watch = List::<_, 1>::new(vec![(author, Some(1_u16))]).unwrap_or_default();
+    let messages = [
+        encode(&(23_u8, watch)),
+        encode(&(24_u8, author.bank, 1_u16, [7_u8; 64])),
+        encode(&(25_u8, author, [7_u8; 64])),
+    ];
+    let on_a_link = |message: Vec<u8>| {
+        let length = message.len() as u8;
+        [&[0, 2, 2 << 1 | 1, length], &message[..]].concat()
+    };
+    messages.map(on_a_link).into()
 }
 
 #[cfg(test)]

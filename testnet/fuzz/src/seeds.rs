@@ -54,7 +54,7 @@ pub fn seeds() -> Vec<(&'static str, Vec<Vec<u8>>)> {
         ("voucher", vouchers()),
         ("replica", actions),
         ("session", session::sessions()),
-        ("engine", crate::engine::seeds()),
+        ("engine", [crate::engine::seeds(), crate::engine::message_seeds()].concat()),
         ("board", crate::board::seeds()),
         ("frame", vec![frames(), frames()[..20].to_vec()]),
         ("signal", signals()),
