@@ -1,4 +1,4 @@
-//! Session terms: which part of the core a side shows, and what each side learns about the other.
+//! Session terms: scope, filtering, and the negotiation of capabilities.
 
 use super::message::{FLAG_ALERTS, FLAG_FILTERS, FLAG_GATEWAY};
 use super::{Session, Stage};
@@ -6,7 +6,7 @@ use crate::id::{AuthorId, Hash};
 use crate::replica::Replica;
 use crate::replica::range::Range;
 
-/// How one side conducts a session, beyond [`super::Config`].
+/// Session options in addition to [`super::Config`].
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Terms {
@@ -17,12 +17,12 @@ pub struct Terms {
     /// Announces that this side is a gateway.
     pub is_gateway: bool,
     /// Announces alert sync even in an unscoped opening, at the cost of one message. An initiator
-    /// needs this to learn what its peer is.
+    /// needs this to learn its peer's capabilities.
     pub announces: bool,
     /// Whether a peer of an earlier release has been sent the current alerts on this link. Its head
     /// may differ for good, and is then not compared again.
     pub has_sent_alerts: bool,
-    /// Speaks only what releases without alert sync know. For tests of mixed releases.
+    /// Uses only the protocol of releases without alert sync. For tests of mixed releases.
     pub is_earlier_release: bool,
 }
 
@@ -46,7 +46,7 @@ impl Filter {
     }
 }
 
-/// What a peer has said about itself. None of it is authenticated.
+/// The capabilities that a peer has announced. None is authenticated.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct PeerTraits {
@@ -57,7 +57,7 @@ pub struct PeerTraits {
     pub is_scoped: bool,
     /// It is a gateway.
     pub is_gateway: bool,
-    /// It is a gateway that shows this side only what concerns it.
+    /// It is a gateway that filters the records it sends to this side.
     pub filters: bool,
 }
 
@@ -73,7 +73,7 @@ pub(super) enum HeadMode {
 }
 
 impl Session {
-    /// What the peer has said about itself, once its first turn has ended.
+    /// The peer's capabilities, once its first turn has ended.
     pub fn peer(&self) -> Option<PeerTraits> {
         let is_known = match self.stage {
             Stage::Waiting | Stage::Opened { .. } => false,
@@ -88,7 +88,7 @@ impl Session {
         })
     }
 
-    /// Whether the peer has said that it filters this side. It says so before its first turn ends.
+    /// Whether the peer filters this side. It announces this before its first turn ends.
     pub fn is_filtered(&self) -> bool {
         self.peer_has(FLAG_FILTERS)
     }

@@ -1,5 +1,5 @@
-//! Mesh policy: what a driver tells the engine about its role, its links and its data plan, and the
-//! status that the engine reports about them.
+//! Mesh policy: the driver's configuration of the node's role, links and data budget, and the status
+//! that the engine reports.
 
 use crate::input::LinkId;
 use alloc::vec::Vec;
@@ -10,16 +10,16 @@ use hundi_ledger::id::{AuthorId, BankNumber, Signature};
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 #[non_exhaustive]
 pub enum Control {
-    /// Act as a bank's gateway, which sends each peer only what concerns it. Give this before any
-    /// link comes up.
+    /// Act as a bank's gateway and filter outgoing records per peer. Send this before any link
+    /// comes up.
     Filter {
         /// The gateway's bank.
         bank: BankNumber,
         /// The peers that are exempt.
         full_sync: FullSync,
     },
-    /// Say what the driver knows about a link. It may directly precede the link's
-    /// [`crate::Input::LinkUp`], and must for [`LinkRole::Uplink`].
+    /// Assign a role to a link. It may directly precede the link's [`crate::Input::LinkUp`], and
+    /// must for [`LinkRole::Uplink`].
     Role {
         /// The link.
         link: LinkId,
@@ -72,11 +72,11 @@ pub enum FullSync {
     /// Enrolled devices and named boxes of earlier releases, which cannot scope their sessions.
     #[default]
     Customers,
-    /// Nobody else.
+    /// Only listed peers and other gateways.
     Listed,
 }
 
-/// What the driver knows about the other end of a link.
+/// The role of a link's peer, as established by the driver.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 #[non_exhaustive]
 pub enum LinkRole {
@@ -98,7 +98,7 @@ pub enum UplinkDemand {
     Request,
     /// The bank has yet to be offered an entry that this device signed or received.
     Own,
-    /// It has yet to be offered other people's entries, and the budget has room.
+    /// The bank has yet to be offered other people's entries, and the budget has room.
     Others,
 }
 

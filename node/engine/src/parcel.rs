@@ -65,7 +65,7 @@ impl ParcelReceiver {
     }
 }
 
-/// The authors that a parcel has a genuine item of, with the ids and headers of their entries.
+/// The authors with a verified item in a parcel, with the ids and headers of their entries.
 #[derive(Clone, Debug, Default)]
 pub struct ParcelSubjects(BTreeMap<AuthorId, Subject>);
 
@@ -110,8 +110,8 @@ impl Engine {
         })
     }
 
-    /// What a courier brings back: the banks' own records, the grants and evidence of everybody whom
-    /// the parcel is about, and the checkpoints of those whose entries it hands in.
+    /// The response to a parcel: the banks' own records, its subjects' grants and evidence, and the
+    /// checkpoints of the authors whose entries it submits.
     pub fn answers(&self, about: &ParcelSubjects, shelf: &dyn Shelf) -> Vec<Vec<u8>> {
         let (replica, view) = (self.replica(), self.view(shelf));
         let trust = replica.trust();

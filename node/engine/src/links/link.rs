@@ -41,7 +41,7 @@ pub(crate) struct Link {
     /// When a parcel went on it last.
     pub(super) parcel_ms: Option<u64>,
     pub(super) role: Option<LinkRole>,
-    /// What the peer said about itself in its last session.
+    /// The capabilities that the peer announced in its last session.
     pub(super) peer: Option<PeerTraits>,
     /// The version of the alerts when the last session ended.
     pub(super) alerts_sent: Option<u64>,
@@ -49,7 +49,7 @@ pub(crate) struct Link {
     pub(super) needs_whole_core: bool,
     pub(super) carrying: Carrying,
     pub(super) follows: BTreeMap<AuthorId, Follow>,
-    /// Requests for grants that the peer may not make yet.
+    /// Grant requests that wait until the peer is authorised.
     pub(super) watches: Vec<Watched>,
     /// Whether this gateway has proved its settle key here.
     pub(super) is_gateway_proved: bool,

@@ -1,5 +1,5 @@
 //! A device's side of a link with a gateway. The session reconciles only the device's own records.
-//! Beyond those, the device hands in undecided entries, and asks for its neighbours' grants. The
+//! Beyond those, the device submits undecided entries, and asks for its neighbours' grants. The
 //! gateway's answers then spread by radio.
 
 use super::carrier::payers;
@@ -22,7 +22,7 @@ use hundi_ledger::sync::CACHE_OFFERS_MAX;
 /// Bytes of one key in a request for grants.
 const WATCHED_BYTES: u32 = 37;
 
-/// What a link with a gateway has offered and asked for.
+/// Upload and grant request state of one link with a gateway.
 #[derive(Debug, Default)]
 pub(super) struct Carrying {
     /// The authors that the running session offers, once they are chosen.
@@ -80,7 +80,7 @@ impl Links {
         (link.session.is_none() && link.in_sync.is_some()).then_some(link.heard_ms)
     }
 
-    /// Whether a link's session is with a gateway and has yet to be told what to offer.
+    /// Whether a link has a session with a gateway whose offers are not chosen yet.
     pub(crate) fn awaits_choice(&self, id: LinkId) -> bool {
         let Some(link) = self.links.get(&id).filter(|_| !self.filters()) else { return false };
         link.session.as_ref().is_some_and(|session| {
@@ -140,7 +140,7 @@ impl Links {
         }
     }
 
-    /// Pays for an item that is about to go to a gateway. Returns false if the budget forbids it.
+    /// Charges the budget for an upload. Returns false if the budget has no room for it.
     pub(super) fn prepare_upload(
         &mut self,
         step: &mut Step<'_>,
