@@ -2,9 +2,9 @@
 //! the earlier release, on mixed releases and on this one.
 
 use crate::sim::adversary::Kind as Adversary;
+use crate::sim::late_equivocation;
 use crate::sim::releases::{PayeeOutcomes, Releases, compare};
 use crate::sim::scenario::{Fixed, Scenario};
-use crate::sim::settled_fork;
 use crate::town::expect::Expectations;
 use crate::town::process::check_interrupted;
 use crate::town::progress::Progress;
@@ -50,8 +50,8 @@ pub fn run(args: &ReleasesArgs) -> Result<Report> {
         expectations.at_most(format!("{name}_never_at_bank"), missing, 0);
         facts[name] = summarise(outcomes);
         for minutes in SYNC_MINUTES {
-            facts[name][format!("forks_syncing_every_{minutes}_min")] =
-                settled_forks(args.seeds, releases, minutes)?;
+            facts[name][format!("equivocations_syncing_every_{minutes}_min")] =
+                late_equivocations(args.seeds, releases, minutes)?;
         }
     }
     Ok(Report { facts, expectations, elapsed_ms: progress.elapsed_ms(), ..Report::default() })
@@ -74,14 +74,14 @@ fn scenario(seed: u64) -> Result<Scenario> {
     Scenario::of(seed, &Fixed { nodes: Some(24), parts: Some(parts), ..Fixed::default() })
 }
 
-fn settled_forks(seeds: u64, releases: Releases, sync_minutes: u32) -> Result<Value> {
+fn late_equivocations(seeds: u64, releases: Releases, sync_minutes: u32) -> Result<Value> {
     let (mut accepted, mut lost) = (0, 0);
     for seed in 1..=seeds {
         check_interrupted()?;
-        let forks = settled_fork::run(seed, releases, sync_minutes)?;
-        (accepted, lost) = (accepted + forks.accepted, lost + forks.lost);
+        let losses = late_equivocation::run(seed, releases, sync_minutes)?;
+        (accepted, lost) = (accepted + losses.accepted, lost + losses.lost);
     }
-    let tried = seeds * u64::from(settled_fork::SHOPS);
+    let tried = seeds * u64::from(late_equivocation::SHOPS);
     Ok(json!({ "tried": tried, "accepted": accepted, "lost": lost }))
 }
 

@@ -21,7 +21,7 @@ const MINUTE_MS: u64 = 60_000;
 
 /// What the shops made of the forks. Each fork is one whole limit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Forks {
+pub(crate) struct Losses {
     pub(crate) accepted: u64,
     /// Accepted, and not paid once all claims had ended.
     pub(crate) lost: u64,
@@ -29,7 +29,7 @@ pub(crate) struct Forks {
 
 /// Runs the attack against shops that are online for one minute in every `sync_minutes`. The cheat
 /// waits until all have been online since the settlement, because any release accepts before that.
-pub(crate) fn run(seed: u64, releases: Releases, sync_minutes: u32) -> Result<Forks> {
+pub(crate) fn run(seed: u64, releases: Releases, sync_minutes: u32) -> Result<Losses> {
     let parts = json!({
         "nodes": 2 + 2 * SHOPS, "gateways": 1, "banks": 1, "minutes": 60,
         "expiry_minutes": 1_440, "claim_minutes": 10_080, "scope_bits": 0, "heals": false,
@@ -59,7 +59,7 @@ pub(crate) fn run(seed: u64, releases: Releases, sync_minutes: u32) -> Result<Fo
     world.end_claims();
     world.still_holds()?;
     let (accepted, settled) = count(&world);
-    Ok(Forks { accepted: accepted - 1, lost: accepted - settled })
+    Ok(Losses { accepted: accepted - 1, lost: accepted - settled })
 }
 
 fn pay_limit(world: &mut World, payer: u32, payee: u32) {
@@ -95,8 +95,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn filtered_shops_accept_forks_only_until_the_proof_reaches_them() {
-        assert_eq!(run(1, Releases::EARLIER, 30).unwrap(), Forks::default());
+    fn filtered_shops_accept_equivocations_only_until_the_proof_reaches_them() {
+        assert_eq!(run(1, Releases::EARLIER, 30).unwrap(), Losses::default());
         // The first victim reports within 30 minutes, and all others hear within 30 more.
         let accepted = run(1, Releases::CURRENT, 30).unwrap().accepted;
         assert!((1..=6).contains(&accepted), "{accepted}");
