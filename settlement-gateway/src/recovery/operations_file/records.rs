@@ -17,18 +17,40 @@ const MIN_INTERVAL: Duration = Duration::from_secs(20);
 /// rewrite's duration, so that at most 2% of the time is spent writing it.
 const INTERVAL_FACTOR: u32 = 50;
 
-/// Returns the path at which the bank's signed records are backed up, next to the recovery log
-/// `file`.
-pub(crate) fn sidecar_path(file: &Path) -> PathBuf {
-    PathBuf::from(format!("{}.records", file.display()))
+/// Returns the path of a volume of the bank's signed records, next to the recovery log `file`:
+/// `FILE.records`, then `FILE.records.2` and so on.
+fn volume_path(file: &Path, number: usize) -> PathBuf {
+    let first = file.with_added_extension("records");
+    if number == 1 { first } else { first.with_added_extension(number.to_string()) }
 }
 
-/// Reads the signed records stored next to `file`. Returns none if they are missing or corrupt.
+/// Reads the signed records stored next to `file`. Skips volumes that are corrupt.
 pub(crate) fn read(file: &Path) -> io::Result<Vec<Vec<u8>>> {
-    match fs::read(sidecar_path(file)) {
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
-        read => Ok(container::decode(&read?).map(|decoded| decoded.items).unwrap_or_default()),
+    let mut records = Vec::new();
+    for number in 1.. {
+        match fs::read(volume_path(file, number)) {
+            Err(error) if error.kind() == ErrorKind::NotFound => break,
+            read => {
+                records.extend(container::decode(&read?).map(|it| it.items).unwrap_or_default())
+            }
+        }
     }
+    Ok(records)
+}
+
+/// Replaces each volume atomically. New records push others into later volumes, so the last is
+/// written first and a crash in between loses none.
+fn write(file: &Path, records: &[Vec<u8>]) -> io::Result<()> {
+    let volumes = container::encode_volumes(records).map_err(io::Error::other)?;
+    let part = volume_path(file, 1).with_added_extension("part");
+    for (index, bytes) in volumes.iter().enumerate().rev() {
+        let mut written = File::create(&part)?;
+        written.write_all(bytes)?;
+        written.sync_all()?;
+        fs::rename(&part, volume_path(file, index + 1))?;
+    }
+    let surplus = (volumes.len() + 1..).map(|number| volume_path(file, number));
+    surplus.take_while(|path| path.exists()).try_for_each(fs::remove_file)
 }
 
 /// Rate-limited writer of the file that backs up the bank's signed records.
@@ -40,7 +62,7 @@ pub(crate) struct SidecarWriter {
 }
 
 impl SidecarWriter {
-    /// Atomically rewrites the backup of the bank's signed records if the journal has changed, and
+    /// Rewrites the backup of the bank's signed records if the journal has changed, and
     /// either the pause between rewrites is over or the gateway is stopping (`is_last`).
     pub(crate) fn write_if_due(
         &mut self,
@@ -53,18 +75,30 @@ impl SidecarWriter {
         if version == self.version || !is_last && self.next.is_some_and(|next| began < next) {
             return Ok(());
         }
-        let records = journal.records()?;
-        let bytes = container::encode(records.iter().map(Vec::as_slice));
-        let (to, part) =
-            (sidecar_path(file), PathBuf::from(format!("{}.part", sidecar_path(file).display())));
-        let mut written = File::create(&part)?;
-        written.write_all(&bytes.map_err(io::Error::other)?)?;
-        written.sync_all()?;
-        fs::rename(part, to)?;
+        write(file, &journal.records()?)?;
         *self = Self {
             version,
             next: Some(began + MIN_INTERVAL.max(began.elapsed() * INTERVAL_FACTOR)),
         };
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use hundi_ledger::limits::ITEM_BYTES_MAX;
+
+    #[test]
+    fn records_beyond_one_file_are_read_back_and_surplus_volumes_removed() {
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("operations.log");
+        let count = (64 << 20) / ITEM_BYTES_MAX + 1;
+        let records: Vec<_> = (0..count).map(|at| vec![at as u8; ITEM_BYTES_MAX]).collect();
+        write(&file, &records).unwrap();
+        assert!(dir.path().join("operations.log.records.2").exists());
+        assert!(read(&file).unwrap() == records);
+        write(&file, &records[..1]).unwrap();
+        assert_eq!(read(&file).unwrap(), records[..1]);
     }
 }
