@@ -116,11 +116,6 @@ impl BankLink {
         self.connectivity.update(|state| state.platform = Some((is_metered, is_wallet_open)));
     }
 
-    /// Keeps the link to the bank open for a while, even on mobile data.
-    pub fn hold(&self, duration: Duration) {
-        self.connectivity.update(|state| state.held_until = Some(Instant::now() + duration));
-    }
-
     /// Connects to the bank now, if the link is resting.
     pub fn sync_now(&self) {
         self.connectivity.update(|state| state.sync_requests += 1);

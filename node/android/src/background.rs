@@ -117,16 +117,16 @@ async fn follow_bank(node: &Node, device: &Device) {
 }
 
 /// Keeps a long poll open while the wallet is closed, because somebody waits for each approval.
+/// A link that saves data polls once per connection instead.
 async fn follow_family(node: &Node, device: &Device) {
     loop {
         let (mut cursor, mut pause) = (None, TICK);
         while !node.facts().foreground && device.bank.is_online() {
             cursor = poll_family(node, device, cursor).await;
-            if cursor.is_none() {
+            if cursor.is_none() || device.bank.saves_data() {
                 pause = POLL_INTERVAL;
                 break;
             }
-            device.bank.hold(POLL_INTERVAL);
         }
         sleep(pause).await;
     }

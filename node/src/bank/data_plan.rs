@@ -64,8 +64,6 @@ pub(super) struct State {
     /// Whether the network is metered and whether the wallet is open, if the platform reports them.
     pub(super) platform: Option<(bool, bool)>,
     pub(super) wallet_seen: Option<Instant>,
-    /// A task needs the link until then.
-    pub(super) held_until: Option<Instant>,
     /// Counts the requests to connect at once.
     pub(super) sync_requests: u64,
 }
@@ -85,7 +83,6 @@ impl State {
         !self.is_metered()
             || self.plan.stay_connected
             || self.platform.map_or_else(was_seen, |(_, is_wallet_open)| is_wallet_open)
-            || self.held_until.is_some_and(|until| Instant::now() < until)
     }
 }
 
