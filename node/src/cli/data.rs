@@ -79,8 +79,8 @@ fn size(bytes: u32) -> String {
 }
 
 fn parse_budget(text: &str) -> Result<u32, String> {
-    let text = text.to_ascii_lowercase().replace([' ', '-', '_'], "");
-    if ["wifionly", "wifi", "0", "off", "none"].contains(&text.as_str()) {
+    let text = text.to_ascii_lowercase().replace([' ', '_'], "");
+    if text == "0" || ["wifionly", "wifi", "off", "none"].contains(&&*text.replace('-', "")) {
         return Ok(0);
     }
     let (number, unit) = text.split_at(text.find(char::is_alphabetic).unwrap_or(text.len()));
@@ -107,7 +107,7 @@ mod tests {
         for (text, bytes) in forms {
             assert_eq!(parse_budget(text), Ok(bytes), "{text}");
         }
-        for text in ["", "700", "MB", "5GB", "1,5MB", "lots"] {
+        for text in ["", "700", "MB", "5GB", "1,5MB", "lots", "-5MB", "1-2MB"] {
             assert!(parse_budget(text).is_err(), "{text}");
         }
     }
