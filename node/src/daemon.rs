@@ -276,6 +276,7 @@ impl Daemon {
         let own = [
             ("send_queue", &self.counters.send_queue),
             ("gossip_pending", &self.counters.gossip),
+            ("event_queue", &self.counters.events),
             ("sockets", &crate::serve::SOCKETS_REFUSED),
         ];
         let own = own.map(|(name, count)| (name, count.load(Ordering::Relaxed)));

@@ -91,10 +91,13 @@ impl Replica {
         changes
     }
 
-    /// Deletes an author's grants that reveal its name.
+    /// Deletes an author's grants that reveal its name, except the one that keeps its alert live.
     pub fn forget_names(&mut self, author: AuthorId, shelf: &dyn Shelf) -> Vec<Change> {
+        let kept = self.alert(&author).next();
         let Some((known, _)) = self.author_mut(&author, shelf) else { return Vec::new() };
-        let named = known.grants.extract_if(.., |_, grant| grant.is_named());
+        let named = known.grants.extract_if(.., |serial, grant| {
+            grant.is_named() && kept != Some(Key::Grant(author, *serial))
+        });
         let mut changes: Vec<Change> =
             named.map(|(serial, _)| Change::Delete { key: Key::Grant(author, serial) }).collect();
         changes.extend(self.refresh_author(author, shelf));

@@ -6,7 +6,7 @@ use super::range::{self, Differences};
 use super::streams::StreamOutcome as Heard;
 use super::symbols::{Difference, Element, Symbol, sum};
 use super::terms::HeadMode;
-use super::vector::{Vector, Want};
+use super::vector::{Run, Vector, Want};
 use super::{
     AUTHORS_KEPT_MAX, EVIDENCE_SENT_MAX, MESSAGES_PER_TURN_MAX, Out, SUSPECTS_MAX,
     SYMBOLS_PER_TURN_MAX, Session, Stage, SyncError, VECTORS_PER_TURN_MAX, Work,
@@ -320,8 +320,12 @@ impl Session {
             let own = self.config.own.contains(id);
             let compared = have::compare(replica.trust(), &author, *id, &self.keys, &theirs, own);
             if self.is_hidden(position) {
-                // Even a decided entry is wanted: handing it in entitles the peer to the outcome.
-                let Want { money, documents, .. } = have::want_all(&theirs, index);
+                // A run's ends are wanted even if they are held or decided: the first entitles the
+                // peer to the outcomes, and the last reveals a fork. Wanting every entry would let
+                // a payer exhaust a carrier's budget.
+                let ends = |run: &Option<Run>| run.as_ref().map_or(0, Run::first_and_last);
+                let money = compared.want.money | ends(&theirs.money);
+                let documents = compared.want.documents | ends(&theirs.documents);
                 let want = Want { index, money, documents, ..compared.want };
                 self.wants.extend(Some(want).filter(|want| !want.is_empty()));
                 continue;

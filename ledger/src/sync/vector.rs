@@ -117,6 +117,11 @@ impl Run {
         bit.is_some_and(|bit| bit < 64 && self.bitmap >> bit & 1 == 1)
     }
 
+    /// The bits of the lowest and the highest entry.
+    pub(super) fn first_and_last(&self) -> u64 {
+        self.bitmap.checked_ilog2().map_or(0, |last| 1 | 1 << last)
+    }
+
     /// The sequence numbers held.
     pub(super) fn sequences(&self) -> impl Iterator<Item = (u32, u32)> {
         let of = |bit| self.base.checked_add(bit).map(|sequence| (bit, sequence));

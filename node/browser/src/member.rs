@@ -4,10 +4,11 @@ use crate::call::{BANK, Reply};
 use crate::shelf::Store;
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_engine::ask;
+use hundi_engine::control::LinkRole;
 use hundi_engine::parcel::{self, ParcelReceiver};
 use hundi_engine::{
-    Answer, Command, Config, Engine, EngineLoader, Event as Told, Input, Keys, LinkId, LinkKind,
-    LoadError, Output, Payload, Write,
+    Answer, Command, Config, Control, Engine, EngineLoader, Event as Told, Input, Keys, LinkId,
+    LinkKind, LoadError, Output, Outputs, Payload, Write,
 };
 use hundi_ledger::codec::DecodeError;
 use hundi_ledger::id::{AuthorId, BankNumber};
@@ -219,6 +220,11 @@ impl Member {
         match taken.event {
             Some(Event::Up(hash)) => {
                 let kind = if link.near.is_some() { LinkKind::Post } else { LinkKind::Mesh };
+                if kind == LinkKind::Mesh {
+                    let role = Control::Role { link: id, role: LinkRole::Uplink };
+                    let outputs = self.engine.control(at.now_ms, at.draw(), role, log.store);
+                    self.perform(at, outputs, log, reply);
+                }
                 let up = Input::LinkUp { link: id, handshake_hash: hash.0, initiator: true, kind };
                 self.handle(at, up, log, reply);
             }
@@ -327,8 +333,19 @@ impl Member {
         log: &mut Log<'_>,
         reply: &mut Reply,
     ) -> Option<Answer> {
+        let outputs = self.engine.handle(at.now_ms, at.draw(), input, log.store);
+        self.perform(at, outputs, log, reply)
+    }
+
+    fn perform(
+        &mut self,
+        at: &mut CallContext,
+        outputs: Outputs,
+        log: &mut Log<'_>,
+        reply: &mut Reply,
+    ) -> Option<Answer> {
         let mut said = None;
-        for output in self.engine.handle(at.now_ms, at.draw(), input, log.store) {
+        for output in outputs {
             match output {
                 Output::Persist { number, writes } => {
                     self.given = number;

@@ -18,6 +18,7 @@ pub(crate) enum Cap {
     ParcelBytes,
     SessionWork,
     StrangerItems,
+    UndeliveredPayments,
 }
 
 impl Cap {
@@ -35,6 +36,7 @@ impl Cap {
             Cap::ParcelBytes => "parcel_bytes",
             Cap::SessionWork => "session_work",
             Cap::StrangerItems => "stranger_items",
+            Cap::UndeliveredPayments => "undelivered_payments",
         }
     }
 }

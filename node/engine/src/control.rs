@@ -52,7 +52,13 @@ pub enum Control {
         /// The payment, an encoded item.
         entry: Vec<u8>,
     },
-    /// Delete the grants that reveal these authors' names.
+    /// Ask wallets to resubmit their settled payments, because the bank may have lost some.
+    Restored {
+        /// When the bank resumed, in Unix seconds. A wallet resubmits once for each value.
+        at: u32,
+    },
+    /// Delete the grants that reveal these authors' names, and refuse them from now on. The grant
+    /// of a live alert stays, because peers cannot verify the alert without it.
     ForgetNames {
         /// The devices of an erased customer.
         authors: Vec<AuthorId>,

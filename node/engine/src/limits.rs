@@ -164,6 +164,20 @@ pub(crate) const WATCHED_PER_MESSAGE_MAX: usize = 512;
 /// day at most.
 pub(crate) const WATCH_AGAIN_S: u32 = 3 * 3600;
 
+/// Payers that one session offers to a gateway. Each takes a message, and a peer ends a session at
+/// 512 messages in a turn; a scoped replica may add 256 for its outside authors.
+pub(crate) const OFFERED_PAYERS_MAX: usize = 200;
+
+/// Seconds after which an undecided payer is offered again on the same link. The gateway may have
+/// had no room to follow it.
+pub(crate) const OFFER_AGAIN_S: u32 = 3_600;
+
+/// Bytes of the payments between banks that a gateway keeps for absent payees: about 60,000.
+pub(crate) const UNDELIVERED_BYTES_MAX: usize = 16 << 20;
+
+/// Seconds for which it keeps them.
+pub(crate) const UNDELIVERED_KEPT_S: u32 = 3 * 24 * 3600;
+
 /// Recent neighbours that a device remembers, to ask for their grants.
 pub(crate) const NEIGHBOURS_MAX: usize = VILLAGERS_MAX + 256;
 

@@ -13,7 +13,9 @@ mod news;
 mod peer;
 mod places;
 mod push;
+mod restore;
 mod session;
+mod undelivered;
 mod uplink;
 mod village;
 
@@ -41,6 +43,7 @@ use hundi_ledger::replica::Replica;
 use hundi_ledger::seal::card::SEALED_BYTES;
 use hundi_ledger::sync::{Out, TAG_ITEM};
 use hundi_ledger::verdict::payee::DeferReason;
+use undelivered::Undelivered;
 use uplink::Neighbours;
 
 /// What a peer has said that is not for the links alone.
@@ -61,6 +64,8 @@ pub(crate) enum PeerMessage {
     Posted(MailboxRequest),
     /// That the peer holds this key.
     Proved(AuthorId),
+    /// That the bank resumed from a backup at this Unix time.
+    Restored(u32),
     /// A payer's sealed card, from a box.
     Card { payer: AuthorId, sealed: [u8; SEALED_BYTES] },
 }
@@ -93,6 +98,9 @@ pub(crate) struct Links {
     /// The role of the link that comes up next.
     expected: Option<(LinkId, LinkRole)>,
     neighbours: Neighbours,
+    undelivered: Undelivered,
+    /// When this gateway's bank last resumed from a backup, in Unix seconds.
+    pub(crate) restored_at: Option<u32>,
     pub(crate) carrier: Carrier,
     pub(crate) is_earlier_release: bool,
 }
@@ -110,6 +118,8 @@ impl Links {
             gateway: None,
             expected: None,
             neighbours: Neighbours::default(),
+            undelivered: Undelivered::default(),
+            restored_at: None,
             carrier: Carrier::default(),
             is_earlier_release: false,
         }
@@ -161,7 +171,7 @@ impl Links {
         link.heard_ms = step.now_ms;
         let (mesh, is_page) = (link.kind != LinkKind::Payment, link.is_page());
         let (is_box, is_trusted) = (link.is_box(), link.is_trusted());
-        let is_gateway = mesh && self.gateway.is_some();
+        let (is_gateway, was_proven) = (mesh && self.gateway.is_some(), link.proven.is_some());
         match bytes.first() {
             Some(1..=TAG_SYNC_LAST) if !mesh => {}
             Some(&TAG_ITEM) if link.session.is_none() => {
@@ -177,7 +187,7 @@ impl Links {
                     return Some(PeerMessage::NotNow { entry, reason });
                 }
                 Ok(Message::Prove(prove)) if mesh && self.proves(step, replica, id, prove) => {
-                    return Some(PeerMessage::Proved(prove.author));
+                    return (!was_proven).then_some(PeerMessage::Proved(prove.author));
                 }
                 Ok(Message::Watch(watched)) if is_gateway => {
                     self.watch(step, replica, id, &watched);
@@ -190,10 +200,14 @@ impl Links {
                 }
                 // The sender may have accepted this gateway's proof before giving its own.
                 Ok(Message::Post { payee, offer }) if is_gateway => {
-                    if is_trusted {
-                        self.deliver(step, payee, &offer);
+                    if is_trusted && !self.deliver(step, payee, &offer) {
+                        self.undelivered.push(step, payee, offer.entry.to_vec());
                     }
                     return None;
+                }
+                Ok(Message::Restored { at }) if mesh && !is_gateway => {
+                    self.hear_restore(id, at);
+                    return Some(PeerMessage::Restored(at));
                 }
                 Ok(Message::Card { party: payee, sealed }) if is_page => {
                     return Some(PeerMessage::Posted(MailboxRequest::Card { payee, sealed }));
@@ -236,8 +250,8 @@ impl Links {
         }
         // The crowd finds a link by the key that it had when it stepped back.
         let Some(mut link) = self.links.remove(&id) else { return true };
-        link.proven = Some(author);
-        if !link.is_box() && self.gateway.is_none() {
+        // One link counts as one neighbour, however many keys it proves.
+        if link.proven.replace(author).is_none() && !link.is_box() && self.gateway.is_none() {
             self.neighbours.met(step.now(), author);
         }
         self.put_in_front(step, replica, id, link);

@@ -14,6 +14,8 @@ pub(crate) struct MeshState {
     /// See [`crate::control::MeshStatus::alerts_as_of`].
     pub(crate) alerts_as_of: Option<u32>,
     pub(crate) usage: Usage,
+    /// The last restore of its bank for which this device has resubmitted its payments, or 0.
+    pub(crate) resubmitted_for: u32,
 }
 
 impl MeshState {
@@ -23,7 +25,10 @@ impl MeshState {
             return Ok(Self::default());
         };
         let (key, bytes) = state.remove(at);
-        codec::decode(&bytes, bytes.len()).map_err(|_| LoadError::State(key))
+        // The first version lacks the last field.
+        let padded = [&bytes[..], &[0; 4]].concat();
+        let decode = |bytes: &[u8]| codec::decode(bytes, bytes.len());
+        decode(&bytes).or_else(|_| decode(&padded)).map_err(|_| LoadError::State(key))
     }
 
     /// Stores `new` if it differs.
@@ -31,5 +36,17 @@ impl MeshState {
         if core::mem::replace(self, new) != new {
             step.put_state(KEY.to_vec(), self);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn first_version_still_loads() {
+        let stored = codec::encode(&(Some(7_u32), Usage::default()));
+        let state = MeshState::take(&mut alloc::vec![(KEY.to_vec(), stored)]).unwrap();
+        assert_eq!(state, MeshState { alerts_as_of: Some(7), ..MeshState::default() });
     }
 }

@@ -2,7 +2,7 @@
 //! for sync sessions.
 //!
 //! Mailbox messages and courier parcels pass only between a web wallet and a box, so older releases
-//! never receive them. Tags 23 to 25 go only to a peer that has announced alert sync.
+//! never receive them. Tags 23 to 26 go only to a peer that has announced alert sync.
 
 use crate::limits::{MESSAGE_BYTES_MAX, WATCHED_PER_MESSAGE_MAX};
 use alloc::vec::Vec;
@@ -24,6 +24,7 @@ pub(crate) const TAG_PARCEL_END: u8 = 22;
 const TAG_WATCH: u8 = 23;
 const TAG_GATEWAY_PROOF: u8 = 24;
 const TAG_CARD: u8 = 25;
+const TAG_RESTORED: u8 = 26;
 
 /// The tag of a session's opening message.
 pub(crate) const TAG_SYNC_OPEN: u8 = 1;
@@ -99,6 +100,10 @@ pub(crate) enum Message {
         party: AuthorId,
         sealed: [u8; SEALED_BYTES],
     },
+    /// The gateway's bank resumed from a backup at this Unix time.
+    Restored {
+        at: u32,
+    },
 }
 
 impl Message {
@@ -123,6 +128,7 @@ impl Message {
                 let (party, sealed) = codec::decode(rest, MESSAGE_BYTES_MAX)?;
                 Message::Card { party, sealed }
             }
+            TAG_RESTORED => Message::Restored { at: codec::decode(rest, MESSAGE_BYTES_MAX)? },
             other => return Err(DecodeError::Tag(other)),
         })
     }
@@ -139,6 +145,7 @@ impl Message {
             Message::Watch(watched) => (TAG_WATCH, codec::encode(watched)),
             Message::GatewayProof(proof) => (TAG_GATEWAY_PROOF, codec::encode(proof)),
             Message::Card { party, sealed } => (TAG_CARD, codec::encode(&(party, sealed))),
+            Message::Restored { at } => (TAG_RESTORED, codec::encode(at)),
         };
         let mut bytes = alloc::vec![tag];
         bytes.extend_from_slice(&rest);
@@ -160,6 +167,7 @@ mod tests {
         for message in [
             Message::Watch(List::new(watched).unwrap()),
             Message::GatewayProof(proof),
+            Message::Restored { at: 6 },
             Message::Card { party: author, sealed: [5; SEALED_BYTES] },
         ] {
             let bytes = message.encode();

@@ -13,6 +13,7 @@ pub(crate) use summary::{author_of, is_mark, is_summary, marks};
 
 use crate::output::Published;
 use crate::step::Step;
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use hundi_ledger::id::{AuthorId, Hash};
 use hundi_ledger::record::entry::{Entry, SignedHeader};
@@ -38,6 +39,8 @@ pub(crate) struct Relay {
     superfluous: Vec<Key>,
     /// Summaries that it found and that do not hold, with the mark; deleted likewise.
     stale: Vec<Vec<u8>>,
+    /// Authors whose named grants are refused.
+    erased: BTreeSet<AuthorId>,
 }
 
 impl From<Status> for Published {
@@ -68,7 +71,8 @@ impl Relay {
     pub(crate) fn new(replica: Replica, faults: Faults, summarised: bool, intake: bool) -> Self {
         let (superfluous, stale) = (Vec::new(), Vec::new());
         let verifier = Verifier::default();
-        Self { replica, verifier, faults, intake, summarised, superfluous, stale }
+        let erased = BTreeSet::new();
+        Self { replica, verifier, faults, intake, summarised, superfluous, stale, erased }
     }
 
     /// Has the first call delete what the store holds beyond what is held: items, and parts of the state.
@@ -110,15 +114,23 @@ impl Relay {
 
     /// Takes a verified item. What changes is to be stored.
     pub(crate) fn apply(&mut self, item: VerifiedItem, shelf: &dyn Shelf) -> Applied {
-        self.replica.apply(item, shelf)
+        match &item {
+            VerifiedItem::Grant(grant)
+                if grant.is_named() && self.erased.contains(&grant.author) =>
+            {
+                Applied { status: Status::Known, changes: Vec::new(), proven: None, fault: None }
+            }
+            _ => self.replica.apply(item, shelf),
+        }
     }
 
     pub(crate) fn forget_receipt(&mut self, signer: &AuthorId, id: &Hash) {
         let _forgotten = self.replica.forget_receipt(signer, id);
     }
 
-    /// Deletes the grants that reveal an author's name.
+    /// Deletes the grants that reveal an author's name, and refuses them from now on.
     pub(crate) fn forget_names(&mut self, step: &mut Step<'_>, author: AuthorId) {
+        self.erased.insert(author);
         self.replica.forget_names(author, step).into_iter().for_each(|change| step.change(change));
     }
 

@@ -87,6 +87,8 @@ enum Action {
 pub(super) struct Counters {
     pub(super) send_queue: AtomicU64,
     pub(super) gossip: AtomicU64,
+    /// Events that a gateway's intake has missed.
+    pub(super) events: AtomicU64,
 }
 
 pub(super) struct Driver {
@@ -580,6 +582,7 @@ impl Driver {
             self.heard.try_send(DaemonEvent { event, item })
         {
             self.missed.store(true, Ordering::Release);
+            self.counters.events.fetch_add(self.filters.into(), Ordering::Relaxed);
         }
     }
 

@@ -18,7 +18,7 @@ use tokio::time::Instant;
 const BATCH_SIZE: usize = 32;
 /// How far each read of the change log overlaps the previous one, in seconds. It covers slow
 /// commits and the difference between gateways' clocks.
-const OVERLAP_SECONDS: u64 = 30;
+const OVERLAP_SECONDS: u64 = 300;
 
 /// Card delivery state of all connected devices.
 #[derive(Debug, Default)]

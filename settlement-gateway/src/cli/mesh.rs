@@ -22,7 +22,7 @@ pub(super) fn describe(mesh: &Mesh) -> String {
             mesh.unknown_boxes,
             "peers without an account, which get no limits for their neighbours. If one \
              is a village's box, run `hundi-gateway village ACCOUNT --box NAME` for a villager, \
-             with the name that the box prints when it starts",
+             with the name that `hundi box` shows there",
         ),
     ];
     let warnings = warnings.into_iter().filter(|(_, count, _)| *count > 0);

@@ -1,42 +1,65 @@
-//! Identifies the mesh peers that may see more than their own records: other gateways, to which
-//! this one proves its settle key, and the village boxes that accounts name. Also samples the
-//! mesh's metrics.
+//! Keeps the mesh node's view of the bank current: which peers are other gateways or village
+//! boxes, whose names are erased, and whether wallets must resubmit after a restore. Also samples
+//! the mesh's metrics.
 
 use crate::service::Service;
 use crate::service::error::Problem;
+use crate::service::safety::erasure;
 use crate::service::system::status;
-use crate::storage::db::villages;
-use hundi_ledger::id::AuthorId;
+use crate::storage::db::{if_migrated, recoveries, villages};
+use hundi_node::engine::Control;
 use hundi_node::engine::control::LinkRole;
-use hundi_node::engine::{Control, LinkId};
-use hundi_node::near::BoxName;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-const INTERVAL: Duration = Duration::from_secs(1);
+const PEER_INTERVAL: Duration = Duration::from_secs(1);
+const STATUS_INTERVAL: Duration = Duration::from_secs(5);
+/// The lookup reads every account.
+const ERASURE_INTERVAL: Duration = Duration::from_secs(3_600);
 
-/// Anybody can claim to be a box, and the lookup reads every village setting.
+/// Anybody can claim to be a box, and the lookup reads every village setting. The pause after it is
+/// at least this long, and at least [`BOX_LOOKUP_FACTOR`] times its duration.
 const BOX_LOOKUP_INTERVAL: Duration = Duration::from_secs(10);
+const BOX_LOOKUP_FACTOR: u32 = 100;
+
+/// Seconds for which a restore is announced. By then all claims from before it have ended.
+const RESTORE_ANNOUNCED_S: u64 = 30 * 86_400;
 
 /// Runs until shutdown.
 pub(crate) async fn run(app: Arc<Service>) {
-    let mut boxes = KnownBoxes { names: Vec::new(), next_lookup: Instant::now() };
-    loop {
-        if let Err(problem) = check(&app, &mut boxes).await {
-            tracing::debug!(?problem, "cannot identify mesh peers; will retry");
+    let peers = async {
+        let mut boxes = KnownBoxes { key_prefixes: BTreeSet::new(), next_lookup: Instant::now() };
+        loop {
+            log_failure(prove_to_gateways(&app).await.and(boxes.admit(&app).await));
+            sleep(PEER_INTERVAL).await;
         }
-        sleep(INTERVAL).await;
+    };
+    let status = async {
+        loop {
+            log_failure(status::mesh(&app).await.map(|mesh| app.monitor.metrics.set_mesh(&mesh)));
+            log_failure(announce_restore(&app).await);
+            sleep(STATUS_INTERVAL).await;
+        }
+    };
+    let erasures = async {
+        loop {
+            log_failure(erasure::refuse_erased_names(&app).await);
+            sleep(ERASURE_INTERVAL).await;
+        }
+    };
+    tokio::join!(peers, status, erasures);
+}
+
+fn log_failure(result: Result<(), Problem>) {
+    if let Err(problem) = result {
+        tracing::debug!(?problem, "cannot update the mesh node; will retry");
     }
 }
 
-async fn check(app: &Service, boxes: &mut KnownBoxes) -> Result<(), Problem> {
-    let now = u32::try_from(app.clock.now()).unwrap_or(u32::MAX);
-    let query = app
-        .daemon
-        .ask(move |engine, _| (engine.gateway_challenges(), engine.mesh_status(now).unknown_boxes));
-    let (challenges, unknown) = query.await?;
-    for (link, challenge) in challenges {
+async fn prove_to_gateways(app: &Service) -> Result<(), Problem> {
+    for (link, challenge) in app.daemon.ask(|engine, _| engine.gateway_challenges()).await? {
         let keys = Arc::clone(&app.keys);
         // An HSM may block.
         let signed = tokio::task::spawn_blocking(move || keys.settle.sign(&challenge)).await;
@@ -45,29 +68,43 @@ async fn check(app: &Service, boxes: &mut KnownBoxes) -> Result<(), Problem> {
             app.daemon.control(Control::ProveGateway { link, certificate, signature }).await?;
         }
     }
-    app.monitor.metrics.set_mesh(&status::mesh(app).await?);
-    boxes.admit(app, unknown).await
+    Ok(())
+}
+
+/// Wallets resubmit only once, so a bank that is still stopped announces nothing.
+async fn announce_restore(app: &Service) -> Result<(), Problem> {
+    if app.monitor.snapshot().stopped {
+        return Ok(());
+    }
+    let recoveries = app.with_db(|db| if_migrated(recoveries::all(db))).await?;
+    let last = recoveries.last().map(|recovery| recovery.resumed_at);
+    let last = last.filter(|at| app.clock.now().abs_diff(*at) <= RESTORE_ANNOUNCED_S);
+    if let Some(at) = last.and_then(|at| u32::try_from(at).ok()) {
+        app.daemon.control(Control::Restored { at }).await?;
+    }
+    Ok(())
 }
 
 /// The boxes that accounts named at the last lookup.
 struct KnownBoxes {
-    names: Vec<BoxName>,
+    /// The hexadecimal digits that end each name.
+    key_prefixes: BTreeSet<String>,
     next_lookup: Instant,
 }
 
 impl KnownBoxes {
-    async fn admit(
-        &mut self,
-        app: &Service,
-        peers: Vec<(LinkId, AuthorId)>,
-    ) -> Result<(), Problem> {
-        if !peers.is_empty() && Instant::now() >= self.next_lookup {
-            self.next_lookup = Instant::now() + BOX_LOOKUP_INTERVAL;
-            let names = app.with_db(villages::box_names).await?;
-            self.names = names.iter().filter_map(|name| name.parse().ok()).collect();
+    async fn admit(&mut self, app: &Service) -> Result<(), Problem> {
+        let (now, began) = (u32::try_from(app.clock.now()).unwrap_or(u32::MAX), Instant::now());
+        let peers = app.daemon.ask(move |engine, _| engine.mesh_status(now).unknown_boxes).await?;
+        if !peers.is_empty() && began >= self.next_lookup {
+            let names = app.with_db(villages::box_names).await;
+            self.next_lookup = began + BOX_LOOKUP_INTERVAL.max(began.elapsed() * BOX_LOOKUP_FACTOR);
+            let prefix = |name: &String| Some(name.rsplit_once('-')?.1.to_owned());
+            self.key_prefixes = names?.iter().filter_map(prefix).collect();
         }
         for (link, author) in peers {
-            if self.names.iter().any(|name| name.has_key(&author)) {
+            let key = author.key.to_string();
+            if (1..=key.len()).any(|digits| self.key_prefixes.contains(&key[..digits])) {
                 app.daemon.control(Control::Role { link, role: LinkRole::VillageBox }).await?;
             }
         }

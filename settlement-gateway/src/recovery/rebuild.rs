@@ -17,7 +17,7 @@ use crate::config::settings::Settings;
 use crate::keys::{self, KeysError};
 use crate::storage::db::recoveries::{self, Recovery};
 use crate::storage::db::sqlite::Sqlite;
-use crate::storage::db::{self, Database, holds, notes, projection};
+use crate::storage::db::{self, Database, cards, holds, notes, projection};
 use crate::storage::journal::embedded::Embedded;
 use crate::storage::journal::{
     self, AccountRow, JournalLocation, JournalStore, StoreError, Unit, restore_detection,
@@ -328,7 +328,7 @@ pub fn from_records(
         // An old accounts file may name customers who have since been erased, so reapply the
         // erasures from the journal.
         projection::reset(&*target.db)?;
-        restore_limits(&bank, &*target.journal)?;
+        restore_standings(&bank, &*target.journal, &*target.db)?;
         stale_marker::save(&*target.db, stale.as_ref())?;
         target.dir.as_deref().map_or(Ok(()), restore_detection::mark)?;
     }
@@ -404,8 +404,12 @@ fn read_failed(file: &Path) -> impl Fn(io::Error) -> RebuildError {
 
 /// Restores devices' lost offline spending limits. The bank issues a limit as renewable allowances
 /// (grants) of half its amount each, so the limit is twice the latest such allowance. Without a
-/// limit, renewals would stop.
-fn restore_limits(bank: &Bank, journal: &dyn JournalStore) -> Result<(), StoreError> {
+/// limit, renewals would stop. A stored name card shows that its device may show its name.
+fn restore_standings(
+    bank: &Bank,
+    journal: &dyn JournalStore,
+    db: &dyn Database,
+) -> Result<(), StoreError> {
     let with_limits: BTreeSet<PublicKey> =
         journal.standings(None)?.into_iter().map(|it| it.0).collect();
     for (key, author) in bank.authors().iter().filter(|(key, _)| !with_limits.contains(*key)) {
@@ -417,6 +421,9 @@ fn restore_limits(bank: &Bank, journal: &dyn JournalStore) -> Result<(), StoreEr
         let half = halves.next_back().map(|it| it.limit);
         if let Some(Ok(limit)) = half.map(|half| half.add(half)) {
             journal.change_standing(key, |held| held.limit = limit)?;
+        }
+        if cards::find(db, &bank.network().id(), key)?.is_some_and(|card| card.is_named()) {
+            journal.change_standing(key, |held| held.is_named = true)?;
         }
     }
     Ok(())

@@ -210,6 +210,34 @@ async fn returned_card_neither_halts_the_bank_nor_enters_a_rebuild() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn rebuild_keeps_names_and_is_announced_to_wallets() {
+    keep_in_directory();
+    let dir = tempfile::tempdir().unwrap();
+    let home = init(&dir.path().join("bank"));
+    let [accounts, export] =
+        ["accounts", "export"].map(|it| dir.path().join(it).display().to_string());
+    let (bank_dir, files) = (home.dir().to_owned(), [accounts.clone(), export.clone()]);
+    run(&home, move |bank, public, network| {
+        open_named(bank, "Asha", ASHA);
+        let mut phone = Phone::connect(public, network, ASHA);
+        phone.expect(&["Asha"]);
+        assert!(!phone.has_heard_restore);
+        json(&bank_dir, &["account", "export", &files[0]]);
+        std::fs::write(&files[1], bank.download("/v1/records")).unwrap();
+    })
+    .await;
+    with_storage(&home, drop).await;
+    std::fs::remove_dir_all(hundi_gateway::storage::paths::journal_dir(&home)).unwrap();
+    json(home.dir(), &["rebuild", "--accounts", &accounts, &export]);
+    run(&home, |_, public, network| {
+        let mut phone = Phone::connect(public, network, ASHA);
+        phone.expect(&["Asha"]);
+        phone.run_until(|it| it.has_heard_restore);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn erasure_deletes_the_cards_of_merged_accounts() {
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));

@@ -36,6 +36,7 @@ impl Engine {
                 self.links.prove_gateway(step, link, certificate, signature);
             }
             Control::Deliver { payee, entry } => self.links.address(step, replica, payee, entry),
+            Control::Restored { at } => self.links.restored_at = Some(at),
             Control::ForgetNames { authors } => {
                 authors.into_iter().for_each(|author| self.relay.forget_names(step, author));
             }

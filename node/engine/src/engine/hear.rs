@@ -10,10 +10,12 @@ use crate::message::Message;
 use crate::output::{Payload, Published};
 use crate::post::Mailbox;
 use crate::step::Step;
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use hundi_ledger::id::AuthorId;
 use hundi_ledger::offer::Offer;
 use hundi_ledger::record::item::Item;
+use hundi_ledger::replica::Key;
 use hundi_ledger::sync::Out;
 
 impl Engine {
@@ -85,6 +87,9 @@ impl Engine {
                 self.offer_settled(step, id, author);
                 self.watch_neighbours(step);
             }
+            Some(PeerMessage::Restored(at)) if at != self.mesh_state.resubmitted_for => {
+                self.links.answer_soon(step.now_ms, id);
+            }
             Some(PeerMessage::Card { payer, sealed }) => {
                 let card = self.wallet.as_ref().and_then(|it| it.open_card(&payer, &sealed));
                 card.into_iter().for_each(|card| _ = self.take(step, &card, Source::Local));
@@ -97,7 +102,7 @@ impl Engine {
                     self.with_post(step, |post, round| post.not_now(round, payee, entry, reason));
                 }
             }
-            None | Some(PeerMessage::PassedOver { .. }) => {}
+            None | Some(PeerMessage::PassedOver { .. } | PeerMessage::Restored(_)) => {}
         }
         self.choose_offers(step, id);
     }
@@ -149,9 +154,7 @@ impl Engine {
             });
         }
         if self.links.is_scoped_to_self(id) {
-            let replica = self.relay.replica();
-            let own = self.wallet.iter().flat_map(|it| it.keys_for_bank(replica, step)).collect();
-            self.links.push(step, replica, id, &own);
+            self.push_to_bank(step, id);
             self.watch_neighbours(step);
         } else {
             self.links.push(step, self.relay.replica(), id, &self.own_keys());
@@ -161,6 +164,23 @@ impl Engine {
         }
         let is_gateway = self.links.is_gateway(id);
         self.with_wallet(step, |wallet, step, replica| wallet.renew(step, replica, is_gateway));
+    }
+
+    /// Pushes what a gateway needs. After its bank's restore, that includes every kept payment, a
+    /// batch per session. The session that follows the last batch confirms their arrival.
+    fn push_to_bank(&mut self, step: &mut Step<'_>, id: LinkId) {
+        let (replica, Some(wallet)) = (self.relay.replica(), &self.wallet) else { return };
+        let mut own: BTreeSet<Key> = wallet.keys_for_bank(replica, step).into_iter().collect();
+        let restore = self.links.announced_restore(id);
+        let restore = restore.filter(|at| *at != self.mesh_state.resubmitted_for);
+        own.extend(restore.iter().flat_map(|_| wallet.kept_keys()));
+        match (self.links.push(step, replica, id, &own), restore) {
+            (true, Some(_)) => self.links.answer_soon(step.now_ms, id),
+            (false, Some(resubmitted_for)) => {
+                self.mesh_state.update(step, MeshState { resubmitted_for, ..self.mesh_state });
+            }
+            (_, None) => {}
+        }
     }
 
     fn take_from(&mut self, step: &mut Step<'_>, id: LinkId, item: &[u8]) {

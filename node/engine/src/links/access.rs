@@ -227,7 +227,7 @@ impl Links {
 }
 
 /// Whether handing in an entry entitles a peer to its author's outcomes. An enrolment grant never
-/// lapses, so an entry under it must be undecided or recent.
+/// lapses, so an entry under it must be undecided, recent, or still named by the checkpoint.
 pub(crate) fn entitles(
     replica: &Replica,
     known: &Author,
@@ -236,8 +236,12 @@ pub(crate) fn entitles(
 ) -> bool {
     let bank_time = replica.bank_time(header.author.bank);
     let is_recent = header.time.abs_diff(bank_time) <= ENROLMENT_ENTRY_AGE_S;
+    let is_named = || {
+        let id = header.id(&replica.network());
+        known.checkpoint().is_some_and(|it| it.outcome(header.sequence(), &id).is_some())
+    };
     known.grant_in_effect(replica.trust(), bank_time, header.serial).is_some()
-        && (header.serial != Serial::ENROLMENT || is_undecided || is_recent)
+        && (header.serial != Serial::ENROLMENT || is_undecided || is_recent || is_named())
 }
 
 /// An author's unexpired grants above the serial `held`; all of them if none is held.

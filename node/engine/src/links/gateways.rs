@@ -7,11 +7,12 @@ use super::access::Follow;
 use super::{Link, Links};
 use crate::control::{FullSync, LinkRole};
 use crate::input::{LinkId, LinkKind};
+use crate::limits::OWN_PUSHES_MAX;
 use crate::message::{GatewayProof, Message};
 use crate::step::Step;
 use crate::{offer, prove};
 use alloc::vec::Vec;
-use hundi_ledger::id::{AuthorId, Hash, Signature};
+use hundi_ledger::id::{AuthorId, Hash, PublicKey, Signature};
 use hundi_ledger::offer::Offer;
 use hundi_ledger::record::certificate::ROLE_SETTLE;
 use hundi_ledger::record::entry::{Entry, Kind};
@@ -86,25 +87,52 @@ impl Links {
         bytes: Vec<u8>,
     ) {
         let Ok(Item::Entry(entry)) = Item::decode(&self.network, &bytes) else { return };
-        let Some(offer) = offer::compose(replica, step, entry.header(), None, bytes) else {
+        let Some(offer) = offer::compose(replica, step, entry.header(), None, bytes.clone()) else {
             return;
         };
-        self.deliver(step, payee, &offer);
+        let mut is_sent = self.deliver(step, payee, &offer);
         let post = Message::Post { payee, offer };
-        let role = Some(LinkRole::Gateway(payee.bank));
-        for (id, _) in self.links.front.iter().filter(|(_, link)| link.role == role) {
+        let is_foreign = self.gateway.is_none_or(|(bank, _)| bank != payee.bank);
+        let is_due = |link: &Link| is_foreign && link.role == Some(LinkRole::Gateway(payee.bank));
+        for (id, _) in self.links.front.iter().filter(|(_, link)| is_due(link)) {
             self.say(step, *id, &post);
+            is_sent = true;
+        }
+        if !is_sent {
+            self.undelivered.push(step, payee, bytes);
+        }
+    }
+
+    /// Sends the payments that have waited for a link's peer: their payee, or its bank's gateway.
+    pub(super) fn deliver_queued(&mut self, step: &mut Step<'_>, replica: &Replica, id: LinkId) {
+        let Some(link) = self.links.get(&id) else { return };
+        let payees = match (link.role, link.proven) {
+            // A gateway accepts them only after this one's proof.
+            (Some(LinkRole::Gateway(bank)), _) if link.is_gateway_proved => {
+                let bound = |byte| AuthorId { bank, key: PublicKey([byte; 32]) };
+                bound(0)..=bound(u8::MAX)
+            }
+            (_, Some(payee)) => payee..=payee,
+            _ => return,
+        };
+        for (payee, entry) in self.undelivered.take(payees, OWN_PUSHES_MAX) {
+            self.address(step, replica, payee, entry);
         }
     }
 
     /// Offers a payment on its payee's links, which then follow the payer until they close.
-    pub(super) fn deliver(&mut self, step: &mut Step<'_>, payee: AuthorId, offer: &Offer) {
-        let Ok(Item::Entry(entry)) = Item::decode(&self.network, &offer.entry) else { return };
-        for id in self.links.proved_by(payee) {
+    /// Returns whether there were any.
+    pub(super) fn deliver(&mut self, step: &mut Step<'_>, payee: AuthorId, offer: &Offer) -> bool {
+        let Ok(Item::Entry(entry)) = Item::decode(&self.network, &offer.entry) else {
+            return false;
+        };
+        let links = self.links.proved_by(payee);
+        for &id in &links {
             // At a limit the payee learns the outcome when it hands the entry in.
             let _ = self.follow(step, id, entry.header().author, Follow::Outcomes);
             self.say(step, id, &Message::Offer(offer.clone()));
         }
+        !links.is_empty()
     }
 
     /// Offers another bank's payment to the connected customers if it came from a gateway of an

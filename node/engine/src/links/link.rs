@@ -53,6 +53,8 @@ pub(crate) struct Link {
     pub(super) watches: Vec<Watched>,
     /// Whether this gateway has proved its settle key here.
     pub(super) is_gateway_proved: bool,
+    /// The bank's restore that was announced on this link.
+    pub(super) restored_at: Option<u32>,
     pub(super) session_began_ms: u64,
     /// Items received in sessions since then.
     pub(super) backlog_items: u64,
@@ -95,6 +97,7 @@ impl Link {
             follows: BTreeMap::new(),
             watches: Vec::new(),
             is_gateway_proved: false,
+            restored_at: None,
             session_began_ms: now_ms,
             backlog_items: 0,
             paused_until_ms: 0,

@@ -87,16 +87,16 @@ impl Links {
     }
 
     /// Pushes those own items that no session is sure to carry, because the core does not hold them (any more):
-    /// once per link and state of the author's records.
+    /// once per link and state of the author's records. Returns whether there were any.
     pub(crate) fn push(
         &mut self,
         step: &mut Step<'_>,
         replica: &Replica,
         id: LinkId,
         own: &BTreeSet<Key>,
-    ) {
+    ) -> bool {
         if own.is_empty() {
-            return;
+            return false;
         }
         let carried = |key: &Key| match key {
             // Of what the core does not admit, a peer verifies a few in one session: what pays this
@@ -108,12 +108,13 @@ impl Links {
             Key::Receipt(..) => replica.is_cached(key),
             _ => true,
         };
-        let Some(link) = self.links.get_mut(&id) else { return };
+        let Some(link) = self.links.get_mut(&id) else { return false };
         let fresh = own.iter().filter(|key| !link.pushed.contains(*key) && !carried(key));
         let keys: Vec<Key> = fresh.take(OWN_PUSHES_MAX).copied().collect();
         link.pushed.retain(|key| own.contains(key));
         link.pushed.extend(&keys);
-        keys.into_iter().for_each(|key| self.send_item(step, replica, id, key, true));
+        keys.iter().for_each(|key| self.send_item(step, replica, id, *key, true));
+        !keys.is_empty()
     }
 
     /// Records decide anew what a core admits of this author: what was pushed is pushed once more.

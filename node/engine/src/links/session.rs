@@ -209,9 +209,11 @@ impl Links {
         link.in_sync = Some(in_sync);
         link.quiet = if in_sync && !link.busy { link.quiet.saturating_add(1) } else { 0 };
         step.event(Event::Synced { link: id, in_sync });
-        self.finish_carrying(step.now(), id);
-        self.answer_watches(step, replica, id);
         self.schedule(step, id);
+        self.finish_carrying(step, id);
+        self.answer_watches(step, replica, id);
+        self.deliver_queued(step, replica, id);
+        self.announce_restore(step, replica, id);
         compared.filter(|_| in_sync)
     }
 

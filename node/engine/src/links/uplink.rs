@@ -7,7 +7,10 @@ use super::{Link, Links};
 use crate::caps::Cap;
 use crate::control::LinkRole;
 use crate::input::LinkId;
-use crate::limits::{NEIGHBOURS_MAX, WATCH_AGAIN_S, WATCHED_MAX, WATCHED_PER_MESSAGE_MAX};
+use crate::limits::{
+    NEIGHBOURS_MAX, OFFER_AGAIN_S, OFFERED_PAYERS_MAX, WATCH_AGAIN_S, WATCHED_MAX,
+    WATCHED_PER_MESSAGE_MAX,
+};
 use crate::message::{Message, Watched};
 use crate::output::Payload;
 use crate::step::Step;
@@ -27,8 +30,8 @@ const WATCHED_BYTES: u32 = 37;
 pub(super) struct Carrying {
     /// The authors that the running session offers, once they are chosen.
     pub(super) chosen: Option<Vec<(AuthorId, Hash)>>,
-    /// The state in which each undecided author was offered.
-    offered: BTreeMap<AuthorId, Hash>,
+    /// The state in which each undecided author was offered, and when.
+    offered: BTreeMap<AuthorId, (Hash, u32)>,
     /// Receipts' signers whose enrolment grant was sent.
     introduced: BTreeSet<AuthorId>,
     watched: BTreeSet<AuthorId>,
@@ -102,13 +105,15 @@ impl Links {
             replica.undecided().map(|(author, state)| (*author, state)).collect();
         let held: BTreeMap<AuthorId, Hash> = undecided.iter().copied().collect();
         let offered = &mut link.carrying.offered;
-        offered.retain(|author, state| held.get(author) == Some(state));
+        offered.retain(|author, (state, at)| {
+            held.get(author) == Some(state) && step.now().abs_diff(*at) < OFFER_AGAIN_S
+        });
         let is_on_link = |author: &AuthorId, _: &Hash| offered.contains_key(author);
         let authors = match is_uplink {
-            true => carrier.choose(step, undecided, &payers(own), is_on_link, CACHE_OFFERS_MAX),
+            true => carrier.choose(step, undecided, &payers(own), is_on_link, OFFERED_PAYERS_MAX),
             false => {
                 let fresh = undecided.into_iter().filter(|(it, state)| !is_on_link(it, state));
-                fresh.take(CACHE_OFFERS_MAX).collect()
+                fresh.take(OFFERED_PAYERS_MAX).collect()
             }
         };
         carrier.reported.retain(|key| replica.is_cached(key));
@@ -129,14 +134,18 @@ impl Links {
         link.carrying.chosen = Some(authors);
     }
 
-    /// Records what a session that has just ended has offered.
-    pub(super) fn finish_carrying(&mut self, now: u32, id: LinkId) {
-        let Some(link) = self.links.front.get_mut(&id) else { return };
+    /// Records what a session that has just ended has offered. After a full batch, the next session
+    /// follows soon.
+    pub(super) fn finish_carrying(&mut self, step: &Step<'_>, id: LinkId) {
+        let (now, Some(link)) = (step.now(), self.links.front.get_mut(&id)) else { return };
         let Some(chosen) = link.carrying.chosen.take() else { return };
-        link.carrying.offered.extend(chosen.iter().copied());
+        link.carrying.offered.extend(chosen.iter().map(|(author, state)| (*author, (*state, now))));
         if link.is_uplink() {
             chosen.iter().for_each(|(author, state)| self.carrier.offered(now, author, *state));
             self.carrier.reported.extend(&link.offered);
+        }
+        if chosen.len() == OFFERED_PAYERS_MAX {
+            self.answer_soon(step.now_ms, id);
         }
     }
 
@@ -198,16 +207,20 @@ impl Links {
             let (now, is_metered) = (step.now(), link.is_uplink() && self.carrier.is_metered());
             let neighbours = &mut self.neighbours.0;
             let is_village = !is_metered && !replica.is_scoped();
-            let known = replica.authors().filter(|_| is_village).take(WATCHED_MAX);
+            // Half of the slots stay free for villagers and neighbours who come later.
+            let room = (WATCHED_MAX / 2).saturating_sub(link.carrying.watched.len());
+            let known = replica.authors().filter(|_| is_village && room > 0);
             let known = known.filter(|it| !replica.is_frozen(it) && !replica.is_proven(it));
-            let wanted: Vec<_> =
-                neighbours.keys().copied().chain(villagers.clone()).chain(known.copied()).collect();
+            let is_new =
+                |it: &AuthorId| !link.carrying.watched.contains(it) && Some(*it) != self.own;
+            // Anybody can claim to be a gateway, and must not learn whom this device has met.
+            let met = neighbours.keys().copied().chain(villagers.clone());
+            let met = met.filter(|it| link.role.is_some() && is_new(it));
+            let wanted: Vec<_> = met.chain(known.copied().filter(is_new).take(room)).collect();
             let mut watched = Vec::new();
-            for author in wanted.into_iter().filter(|it| Some(*it) != self.own) {
+            for author in wanted {
                 if link.carrying.watched.len() >= WATCHED_MAX {
-                    if !link.carrying.watched.contains(&author) {
-                        step.reached(Cap::FollowedAuthors);
-                    }
+                    step.reached(Cap::FollowedAuthors);
                     break;
                 }
                 if is_metered && !link.carrying.watched.contains(&author) {

@@ -134,6 +134,7 @@ pub struct Device {
     pub sends: usize,
     /// Whether it is a gateway that filters its peers.
     pub filters: bool,
+    pub is_earlier_release: bool,
 }
 
 impl Device {
@@ -158,6 +159,7 @@ impl Device {
             calls: 0,
             sends: 0,
             filters: false,
+            is_earlier_release: false,
         }
     }
 
@@ -181,6 +183,7 @@ impl Device {
 
     pub fn control(&mut self, now_ms: u64, control: Control) {
         self.filters |= matches!(control, Control::Filter { .. });
+        self.is_earlier_release |= control == Control::EarlierRelease;
         let outputs = self.engine.control(now_ms, [self.calls as u8; 32], control, &self.store);
         self.carry_out(now_ms, outputs);
     }

@@ -122,6 +122,30 @@ fn payment_reaches_its_payee_at_another_bank_and_no_other_customer() {
 }
 
 #[test]
+fn payment_between_banks_waits_for_the_other_gateway_and_for_its_payee() {
+    let (mut world, gateway) = bank(FullSync::Listed);
+    let other = world.add_filtering_gateway(2, FullSync::Listed);
+    world.publish(other, world.records(ELSEWHERE, 0));
+    let (payer, payee) = (world.add(1, 1_000), world.add(ELSEWHERE, 0));
+    let id = world.paid(payer, payee, 300);
+    world.call_bank(payer, gateway);
+    let entry = world.devices[gateway].store.items[&Key::Entry(author(1), id)].clone();
+    world.control(gateway, Control::Deliver { payee: author(ELSEWHERE), entry });
+
+    let link = world.connect(gateway, other, Over::Gossip);
+    world.pass(5);
+    let [(_, challenge)] = world.devices[gateway].engine.gateway_challenges()[..] else {
+        panic!("one link awaits a proof");
+    };
+    let signature = SecretKey::from_seed(&[SETTLE_SEED; 32]).sign(&challenge);
+    world.control(gateway, Control::ProveGateway { link, certificate: 1, signature });
+    world.control(gateway, Control::Role { link, role: LinkRole::Gateway(BankNumber(2)) });
+    world.pass(1_800);
+    world.call_bank(payee, other);
+    assert_eq!(world.word(payee, &id), "received");
+}
+
+#[test]
 fn box_gets_idle_villagers_limits_once_the_bank_names_it() {
     let (mut world, gateway) = bank(FullSync::Listed);
     let config = Config { is_box: true, ..Config::default() };

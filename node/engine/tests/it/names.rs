@@ -81,9 +81,24 @@ fn named_grant_of_an_earlier_release_is_forgotten_on_erasure() {
     let gateway = world.add_gateway();
     let mut grant = world.bank.grant(author(1), sealing(1), 1, 100);
     grant.display_name = Some(Text::new(NAME).unwrap());
-    world.publish(gateway, [world.records(1, 0), vec![world.bank.granted(grant)]].concat());
+    let records = [world.records(1, 0), vec![world.bank.granted(grant)]].concat();
+    let archive = world.add_relay();
+    [gateway, archive].into_iter().for_each(|node| world.publish(node, records.clone()));
     assert!(stores_name(&world, gateway));
     world.control(gateway, Control::ForgetNames { authors: vec![author(1)] });
+    world.meet(archive, gateway, 60);
     assert!(!stores_name(&world, gateway));
     assert_eq!(world.known(gateway), [author(1)].into());
+}
+
+#[test]
+fn erasure_keeps_an_alert_live() {
+    let mut world = World::new();
+    let gateway = world.add_gateway();
+    let mut grant = world.bank.grant(author(1), sealing(1), 1, 100);
+    grant.display_name = Some(Text::new(NAME).unwrap());
+    let alert = vec![world.bank.granted(grant), world.bank.freeze(author(1))];
+    world.publish(gateway, [world.records(1, 0), alert].concat());
+    world.control(gateway, Control::ForgetNames { authors: vec![author(1)] });
+    assert_eq!(world.mesh_status(gateway).alerts, 1);
 }

@@ -1,12 +1,15 @@
 //! What a phone sends and receives over mobile data.
 
-use crate::bank::author;
+use crate::bank::{author, sealing};
 use crate::world::World;
 use hundi_engine::control::{FullSync, UplinkDemand};
 use hundi_engine::{Command, Control, ask};
 use hundi_ledger::id::Hash;
+use hundi_ledger::log::Log;
 use hundi_ledger::record::checkpoint::{Outcome, marked_lacking};
+use hundi_ledger::record::entry::{Class, Kind};
 use hundi_ledger::replica::Key;
+use hundi_people::{Payee, Person};
 use std::ops::Range;
 
 const CARRIER: u8 = 1;
@@ -125,6 +128,60 @@ fn settled_payment_without_a_receipt_is_uploaded_again_if_the_bank_has_lost_it()
     world.publish(restored, [world.records(CARRIER, 1_000), vec![lacking]].concat());
     world.call_bank(payer, restored);
     assert_eq!(world.told(restored), [id].into());
+}
+
+#[test]
+fn payee_resubmits_settled_payments_once_after_a_restore_and_only_to_its_bank() {
+    let (mut world, [gateway, _, shop], payments) = market();
+    for (seed, id) in PAYERS.zip(&payments) {
+        world.decide(shop, seed, *id, Outcome::Settled);
+    }
+    let mut submitted_after = |at: Option<u32>, is_bank: bool| {
+        let restored = world.add_filtering_gateway(1, FullSync::Listed);
+        world.publish(restored, world.devices[gateway].store.items.values().cloned().collect());
+        at.into_iter().for_each(|at| world.control(restored, Control::Restored { at }));
+        match is_bank {
+            true => drop(world.call_bank(shop, restored)),
+            false => world.meet(shop, restored, 60),
+        }
+        world.crash(shop);
+        world.told(restored).len()
+    };
+    assert_eq!(submitted_after(None, true), 0);
+    assert_eq!(submitted_after(Some(1), false), 0);
+    assert_eq!(submitted_after(Some(1), true), payments.len());
+    assert_eq!(submitted_after(Some(1), true), 0);
+    assert_eq!(submitted_after(Some(2), true), payments.len());
+}
+
+#[test]
+fn more_payers_than_one_session_can_offer_all_reach_the_bank() {
+    const COUNT: u32 = 600;
+    let mut world = World::new();
+    let (gateway, relay) = (world.add_filtering_gateway(1, FullSync::Listed), world.add_relay());
+    [gateway, relay].into_iter().for_each(|node| world.add_customers(node, 0..COUNT, false));
+    let payment = |number: u32| {
+        let seed = blake3::hash(&number.to_le_bytes()).into();
+        let mut payer = Person::of_seed(world.bank.id(), sealing(1), seed);
+        payer.pay(Payee::from(&payer), 1).item
+    };
+    world.publish(relay, (0..COUNT).map(payment).collect());
+    world.call_bank(relay, gateway);
+    assert_eq!(world.told(gateway).len(), COUNT as usize);
+}
+
+#[test]
+fn large_undecided_entries_do_not_use_up_their_payers_share_every_day() {
+    let mut world = World::new();
+    let (gateway, carrier) = (world.add_filtering_gateway(1, FullSync::Listed), world.add_relay());
+    let mut log = Log::new(author(3), Class::Money);
+    let mut write = || world.write(3, &mut log, (Kind::PAYMENT, 1, 1), |_| vec![0; 3_900]);
+    let (ids, entries): (Vec<Hash>, Vec<Vec<u8>>) = (0..8).map(|_| write()).unzip();
+    world.publish(gateway, [world.records(3, 1_000), entries[..7].to_vec()].concat());
+    world.publish(carrier, [world.records(3, 1_000), entries].concat());
+    set_budget(&mut world, carrier, Some(700_000));
+    world.call_bank(carrier, gateway);
+    assert!(world.told(gateway).contains(&ids[7]));
 }
 
 #[test]

@@ -241,8 +241,11 @@ impl World {
                 Leaves::Frame { link, bytes } => {
                     let Some(wire) = self.wires.get(&link.0) else { continue };
                     let to = if wire.ends[0] == from { wire.ends[1] } else { wire.ends[0] };
+                    let (sender, receiver) = (&self.devices[from], &self.devices[to]);
+                    let is_known =
+                        receiver.filters || sender.filters && !receiver.is_earlier_release;
                     assert!(
-                        wire.is_post || bytes[0] <= TAG_KNOWN_LAST || self.devices[to].filters,
+                        wire.is_post || bytes[0] <= TAG_KNOWN_LAST || is_known,
                         "an earlier release hears of it"
                     );
                     self.in_flight.push_back(InFlight::Frame { to, link, bytes });

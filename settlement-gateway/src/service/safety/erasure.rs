@@ -7,7 +7,7 @@ use crate::service::error::Problem;
 use crate::storage::db::erase::{self, ErasureTarget};
 use hundi_journal::account::CustomerId;
 use hundi_journal::transaction::Key;
-use hundi_ledger::id::{AuthorId, PublicKey};
+use hundi_ledger::id::{AuthorId, PublicKey, Serial};
 use hundi_node::engine::Control;
 use std::sync::atomic::Ordering;
 
@@ -51,6 +51,28 @@ pub(crate) async fn erase_accounts(
     app.with_db_at(move |db, now| erase::erase(db, &all, now)).await?;
     app.state.invalidate_caches();
     Ok(())
+}
+
+/// Makes the mesh node refuse the unlapsed named grants of all erased customers. Peers would
+/// otherwise return them after a restart, or after an erasure on another gateway.
+pub(crate) async fn refuse_erased_names(app: &Service) -> Result<(), Problem> {
+    let found = app.with_db(|db| {
+        let erased = erase::all_erased(db)?;
+        Ok((erase::delegate_keys(db, &erased)?, erased))
+    });
+    let ((delegate_keys, erased), now) = (found.await?, app.clock.now());
+    let query = app.bank.ask(move |bank| {
+        let customers = erased.iter().filter_map(|account| bank.customers().get(account));
+        let devices = customers.flat_map(|it| &it.authors).chain(&delegate_keys);
+        let has_unlapsed_grant = |key: &&PublicKey| {
+            let grants = bank.authors().get(*key).into_iter().flat_map(|it| it.grants.values());
+            let mut spending = grants.filter(|it| it.grant.serial != Serial::ENROLMENT);
+            spending.any(|it| now <= u64::from(it.grant.claim_until))
+        };
+        let devices = devices.filter(has_unlapsed_grant);
+        devices.map(|key| AuthorId { bank: bank.number(), key: *key }).collect()
+    });
+    Ok(app.daemon.control(Control::ForgetNames { authors: query.await? }).await?)
 }
 
 /// Deletes the named grants that earlier releases signed for these devices.

@@ -20,6 +20,7 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 use tokio_tungstenite::tungstenite::{self, Error, Message, WebSocket};
 
 const LINK: LinkId = LinkId(1);
+const TAG_RESTORED: u8 = 26;
 
 pub struct Phone {
     engine: Engine,
@@ -28,6 +29,8 @@ pub struct Phone {
     end: End,
     /// The items received, in order.
     pub items: Vec<Item>,
+    /// Whether the gateway has announced a restore.
+    pub has_heard_restore: bool,
 }
 
 fn entropy() -> [u8; 32] {
@@ -51,7 +54,14 @@ impl Phone {
         socket.get_ref().set_read_timeout(Some(Duration::from_millis(20))).unwrap();
         let (end, first) = End::initiate(&network.id().to_string().as_bytes()[..16], entropy());
         socket.send(Message::binary(first)).unwrap();
-        Self { engine, store: BTreeMap::new(), socket, end, items: Vec::new() }
+        Self {
+            engine,
+            store: BTreeMap::new(),
+            socket,
+            end,
+            items: Vec::new(),
+            has_heard_restore: false,
+        }
     }
 
     /// The cards received, in order.
@@ -110,6 +120,7 @@ impl Phone {
                 if let [TAG_ITEM, item @ ..] = &bytes[..] {
                     self.items.push(Item::decode(&self.engine.replica().network(), item).unwrap());
                 }
+                self.has_heard_restore |= bytes.first() == Some(&TAG_RESTORED);
                 self.handle(Input::Message { link: LINK, bytes });
             }
             Some(Event::Down(reason)) => panic!("{reason:?}"),
