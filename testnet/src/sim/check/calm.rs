@@ -321,6 +321,12 @@ impl World {
         for node in 0..self.nodes.len() as u32 {
             self.cut_links(node);
         }
+        // A phone's last visit may have stopped a restored bank, whose operator is still due.
+        for bank in 0..self.hosts.len() as u32 {
+            if self.hosts[bank as usize].operator_called {
+                self.operator_comes(bank);
+            }
+        }
         let minutes = u64::from(self.scenario.expiry_minutes + self.scenario.claim_minutes);
         let wait_ms = 60_000 * minutes + 9 * 24 * 3_600_000;
         self.claim_what_was_kept_back();
