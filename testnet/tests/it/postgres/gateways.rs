@@ -398,6 +398,9 @@ fn what_one_gateway_signs_the_neighbours_of_the_other_hear() {
     freeze(&lost[1]);
     hears("what is signed while it runs", &lost[1]);
 
+    // A carrier learns a payer's grants from the payer, not from a gateway.
+    let records = a.client().read("/v1/records").unwrap();
+    let _imported: Value = device.client().write("/v1/import", &records).unwrap();
     proxy.shut();
     let payment = payer.pay(Payee::from(&payee), EACH_MINOR);
     let carried = container::encode([payment.item.as_slice()]).unwrap();
