@@ -28,12 +28,19 @@ class DriverError(Exception):
     """Its arguments are WebDriver's error code and message."""
 
 
+def start_driver(world: World, name: str) -> str:
+    """Returns the port. ChromeDriver exits if its IPv6 port is taken on IPv4, so it gets several attempts."""
+    for attempt in range(5):
+        driver = world.spawn(f"{name}-chromedriver-{attempt}", "chromedriver", "--port=0")
+        if port := driver.expect(r"successfully on port (\d+)\.|port not available")[1]:
+            return port
+    raise DriverError("no port", "ChromeDriver found no free port")
+
+
 class Browser:
     def __init__(self, world: World, name: str, *flags: str) -> None:
         self.name = name
-        driver = world.spawn(f"{name}-chromedriver", "chromedriver", "--port=0")
-        port = driver.expect(r"successfully on port (\d+)\.")[1]
-        self.url = f"http://127.0.0.1:{port}/session"
+        self.url = f"http://127.0.0.1:{start_driver(world, name)}/session"
         arguments = [
             "--headless=new",
             "--disable-dev-shm-usage",
