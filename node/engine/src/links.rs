@@ -206,8 +206,7 @@ impl Links {
                     return None;
                 }
                 Ok(Message::Restored { at }) if mesh && !is_gateway => {
-                    self.hear_restore(id, at);
-                    return Some(PeerMessage::Restored(at));
+                    return self.hear_restore(id, at).then_some(PeerMessage::Restored(at));
                 }
                 Ok(Message::Card { party: payee, sealed }) if is_page => {
                     return Some(PeerMessage::Posted(MailboxRequest::Card { payee, sealed }));

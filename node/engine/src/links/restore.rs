@@ -22,11 +22,11 @@ impl Links {
         }
     }
 
-    /// Records an announcement. A neighbour's is ignored, or it would learn who has paid this device.
-    pub(super) fn hear_restore(&mut self, id: LinkId, at: u32) {
-        if let Some(link) = self.links.get_mut(&id).filter(|link| link.role.is_some()) {
-            link.restored_at = Some(at);
-        }
+    /// Records an announcement, and returns whether it counts. A neighbour's does not, or it would
+    /// learn who has paid this device.
+    pub(super) fn hear_restore(&mut self, id: LinkId, at: u32) -> bool {
+        let link = self.links.get_mut(&id).filter(|link| link.role.is_some());
+        link.map(|link| link.restored_at = Some(at)).is_some()
     }
 
     /// The restore that the gateway on a link has announced to this device.
