@@ -55,3 +55,40 @@ impl Undelivered {
         entry
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::step::StoreOverlay;
+    use alloc::vec;
+    use hundi_ledger::id::{BankNumber, NetworkId, PublicKey};
+
+    const PAYEE: AuthorId = AuthorId { bank: BankNumber(2), key: PublicKey([1; 32]) };
+
+    /// Queues entries, given by arrival time and size. Returns the positions of those that remain,
+    /// and the number of evictions that were counted.
+    fn queue(entries: &[(u32, usize)]) -> (Vec<u8>, usize) {
+        let (mut queue, shelf, mut evictions) = (Undelivered::default(), BTreeMap::new(), 0);
+        for (position, (at, bytes)) in (0..).zip(entries) {
+            let (now_ms, network) = (u64::from(*at) * 1_000, NetworkId([0; 32]));
+            let mut step = Step::new(now_ms, [0; 32], network, &shelf, StoreOverlay::default(), 0);
+            queue.push(&mut step, PAYEE, vec![position; *bytes]);
+            evictions += step.caps.len();
+        }
+        let left = queue.take(PAYEE..=PAYEE, usize::MAX);
+        assert_eq!((queue.bytes, queue.arrivals.len()), (0, 0));
+        (left.iter().map(|(_, entry)| entry[0]).collect(), evictions)
+    }
+
+    #[test]
+    fn full_queue_evicts_the_oldest_and_counts_it() {
+        let half = (0, UNDELIVERED_BYTES_MAX / 2);
+        assert_eq!(queue(&[half, half]), (vec![0, 1], 0));
+        assert_eq!(queue(&[half, half, (0, 1)]), (vec![1, 2], 1));
+    }
+
+    #[test]
+    fn expiry_is_not_counted_as_a_limit() {
+        assert_eq!(queue(&[(0, 1), (1, 1), (UNDELIVERED_KEPT_S + 1, 1)]), (vec![1, 2], 0));
+    }
+}

@@ -1,10 +1,11 @@
 //! What a phone sends and receives over mobile data.
 
 use crate::bank::{author, sealing};
-use crate::world::World;
+use crate::world::{Over, World};
 use hundi_engine::control::{FullSync, UplinkDemand};
+use hundi_engine::limits::VILLAGERS_MAX;
 use hundi_engine::{Command, Control, ask};
-use hundi_ledger::id::Hash;
+use hundi_ledger::id::{Hash, Serial};
 use hundi_ledger::log::Log;
 use hundi_ledger::record::checkpoint::{Outcome, marked_lacking};
 use hundi_ledger::record::entry::{Class, Kind};
@@ -237,5 +238,80 @@ fn carrier_of_either_release_delivers_to_a_gateway_of_the_other() {
         world.control(if is_gateway_earlier { gateway } else { carrier }, Control::EarlierRelease);
         world.call_bank(carrier, gateway);
         assert_eq!(world.told(gateway), payments.into_iter().collect());
+    }
+}
+
+fn holds_grant(world: &World, device: usize, seed: u8, serial: u16) -> bool {
+    world.devices[device].store.items.contains_key(&Key::Grant(author(seed), Serial(serial)))
+}
+
+#[test]
+fn neighbours_are_named_only_to_the_phones_own_bank() {
+    for is_uplink in [true, false] {
+        let mut world = World::new();
+        let gateway = world.add_filtering_gateway(1, FullSync::Listed);
+        world
+            .publish(gateway, [world.records(CARRIER, 1_000), world.records(SHOP, 1_000)].concat());
+        let (phone, neighbour) = (world.add(CARRIER, 1_000), world.add(SHOP, 0));
+        // Where data is free, a phone also asks for the authors whose records it carries.
+        set_budget(&mut world, phone, Some(700_000));
+        world.devices[phone].config.scope_bits = 1;
+        world.crash(phone);
+        world.meet(phone, neighbour, 5);
+        match is_uplink {
+            true => drop(world.call_bank(phone, gateway)),
+            false => world.meet(phone, gateway, 60),
+        }
+        assert_eq!(holds_grant(&world, phone, SHOP, 1), is_uplink);
+    }
+}
+
+#[test]
+fn known_authors_leave_watch_slots_for_a_later_neighbour() {
+    let mut world = World::new();
+    let gateway = world.add_filtering_gateway(1, FullSync::Listed);
+    world.publish(gateway, [world.records(CARRIER, 1_000), world.records(SHOP, 1_000)].concat());
+    let (phone, neighbour) = (world.add(CARRIER, 1_000), world.add(SHOP, 0));
+    world.add_customers(phone, 0..VILLAGERS_MAX as u32, false);
+    world.connect_uplink(phone, gateway);
+    world.pass(5);
+    world.connect(phone, neighbour, Over::Link);
+    world.pass(5);
+    assert!(holds_grant(&world, phone, SHOP, 1));
+    assert_eq!(world.mesh_status(phone).limits_reached, []);
+}
+
+#[test]
+fn undecided_payments_are_offered_again_hourly_on_a_lasting_link() {
+    let (mut world, [gateway, carrier, _], payments) = market();
+    world.connect_uplink(carrier, gateway);
+    world.pass(60);
+    let mut bytes_in = |seconds| {
+        let before = world.bytes;
+        world.pass(seconds);
+        world.bytes - before
+    };
+    let [idle, again] = [3_000, 3_000].map(&mut bytes_in);
+    assert!(again > idle + 32 * payments.len(), "{idle} and {again} bytes");
+}
+
+#[test]
+fn old_enrolment_entry_earns_outcomes_only_while_a_checkpoint_names_it() {
+    for is_named in [true, false] {
+        let mut world = World::new();
+        let (gateway, carrier) =
+            (world.add_filtering_gateway(1, FullSync::Listed), world.add_relay());
+        let mut log = Log::new(author(3), Class::Money);
+        let (id, entry) = world.write(3, &mut log, (Kind::GRANT_REQUEST, 0, 0), |_| Vec::new());
+        world.publish(carrier, [world.records(3, 0), vec![entry]].concat());
+        world.pass(11 * 86_400);
+        let names = Vec::from_iter(is_named.then_some((0, id, Outcome::Settled)));
+        let checkpoint = world.bank.checkpoint(author(3), 1, Some((0, id)), &names);
+        let bulletin = world.bank.bulletin(20_000, world.now());
+        world.publish(gateway, [world.records(3, 0), vec![checkpoint, bulletin]].concat());
+        world.call_bank(carrier, gateway);
+        let has_outcome =
+            world.devices[carrier].store.items.contains_key(&Key::Checkpoint(author(3)));
+        assert_eq!(has_outcome, is_named);
     }
 }

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::command_line::json;
 use crate::counter::customer;
-use crate::gateway::{balance, device, init, keep_in_directory, open, place, until};
+use crate::gateway::{balance, device, init, keep_in_directory, open, place, until, wait_for};
 use crate::offline_orders::Sale;
 use hundi_gateway::keys;
 use hundi_gateway::storage::journal::{AccountRow, JournalLocation, Unit};
@@ -105,7 +105,19 @@ async fn erasure_deletes_named_grants_and_the_books_stay_whole() {
     json(home.dir(), &["rebuild", "--from-backup", backup.to_str().unwrap()]);
     container::write_file(&export, old_records.iter().map(Vec::as_slice)).unwrap();
     json(home.dir(), &["rebuild", export.to_str().unwrap()]);
-    run(&home, move |bank, _, _| {
+    run(&home, move |bank, public, network| {
+        // After the restart, the node still refuses the name from a peer that has kept it.
+        let mut peer = Phone::connect(public, network, ASHA);
+        peer.import(old_records);
+        peer.sync();
+        let gets_name = |seed, name| {
+            let mut phone = Phone::connect(public, network, seed);
+            phone.sync();
+            let is_spending = |it: &&Item| matches!(it, Item::Grant(it) if !it.is_card());
+            phone.items.iter().filter(is_spending).any(|it| contains(&it.encode(), name))
+        };
+        assert!(gets_name(BINU, "Binu"));
+        wait_for("the erasure job", || (!gets_name(ASHA, "Asha")).then_some(()));
         assert_eq!(bank.read("/v1/books")["currencies"], accounts["currencies"]);
         assert_eq!(balance(bank, &account(BINU)), 100);
         assert!(!is_published(bank, "Asha"));

@@ -9,6 +9,7 @@ use hundi_ledger::replica::Key;
 use hundi_ledger::seal::SealingSecret;
 use hundi_ledger::sign::{SecretKey, Verifier};
 use hundi_ledger::sync::TAG_ITEM;
+use hundi_node::engine::{Command, ask};
 use hundi_node::engine::{Config, Engine, Input, Keys, LinkId, LinkKind, Output, Payload, Write};
 use hundi_people::Person;
 use hundi_transports::conformance::PATIENCE;
@@ -85,6 +86,12 @@ impl Phone {
         for card in self.cards() {
             self.engine.replica().trust().verify(Item::Grant(card.clone())).unwrap();
         }
+    }
+
+    /// Stores items, as if a neighbour had sent them.
+    pub fn import(&mut self, items: Vec<Vec<u8>>) {
+        let command = Command::Publish(ask::Publish { items });
+        self.handle(Input::Command { id: 1, command });
     }
 
     pub fn sync(&mut self) {
