@@ -78,7 +78,7 @@ struct Size {
     daily_bytes: Vec<u64>,
     /// Sent by the gateway to all connected devices.
     gateway_bytes_per_payment: u64,
-    /// The same for the payment that uses up a grant, with the renewal that follows.
+    /// Bytes that the gateway sends for a payment that uses up a grant, including the renewal.
     gateway_bytes_per_payment_and_renewal: u64,
     freezes_live: u64,
     freezes_known: u64,

@@ -19,7 +19,7 @@ pub(crate) const SHOPS: u32 = 12;
 const MINUTES_PER_VISIT: u32 = 10;
 const MINUTE_MS: u64 = 60_000;
 
-/// What the shops made of the forks. Each fork is one whole limit.
+/// Counts the double spends that shops accepted and lost. Each is one whole limit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Losses {
     pub(crate) accepted: u64,

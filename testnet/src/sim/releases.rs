@@ -99,7 +99,7 @@ impl World {
     }
 }
 
-/// What became of the payments that honest payees accepted or were paid. A payee that is online
+/// Outcomes of the payments that honest payees accepted or were paid. A payee that is online
 /// may first hear of a payment when it is settled, and then never accepts it.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PayeeOutcomes {

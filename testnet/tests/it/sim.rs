@@ -202,7 +202,7 @@ fn colluders_draw_on_the_guarantee_and_no_more() {
     assert!(held(4, &parts).guaranteed > 0);
 }
 
-/// What shows a bug: the first of these seeds that its checker fails must fail in the right way.
+/// Runs seeds with an injected bug, and returns the first invariant that fails.
 fn catch(bug: Bug) -> Invariant {
     let faults = match bug {
         Bug::IgnoresReadErrors => {
