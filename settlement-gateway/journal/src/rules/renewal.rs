@@ -28,6 +28,8 @@ const HALVES: usize = 2;
 const EAGER_GRANTS_MAX: usize = 11;
 /// Age at which the newest grant is followed by another in any case, seconds.
 const AUTO_RENEW_SECONDS: u32 = 36 * 3_600;
+/// A grant that begins within this many seconds counts as begun, because gateways' clocks differ.
+const EARLY_SECONDS_MAX: u32 = 3_600;
 /// Maximum unused grants issued to a device that never requests renewal. Six mean over a week
 /// offline.
 const UNUSED_GRANTS_MAX: usize = 6;
@@ -179,6 +181,11 @@ impl Bank {
         if self.has_ended(author, standing) {
             return Renewal::Silent;
         }
+        let bank_time = u32::try_from(self.bank_time(now.into())).unwrap_or(u32::MAX);
+        if author.begun(now).count() < author.begun(bank_time).count() {
+            // The clock is behind, and hides grants that are in use.
+            return Renewal::Later;
+        }
         let is_here = is_here || close.is_some();
         let live = author.in_force(now).count();
         if live >= HALVES {
@@ -197,12 +204,12 @@ impl Bank {
             };
         }
         // Ignore manually issued grants: a device does not switch to them automatically.
-        if let Some(newest) = author.spendable().rfind(|it| it.grant.is_half()) {
+        if let Some(newest) = author.begun(now).rfind(|it| it.grant.is_half()) {
             let age = now.saturating_sub(newest.grant.not_before);
             if tip.is_none_or(|tip| tip.serial < newest.grant.serial) {
                 // The newest grant is unused, so the device may be inactive.
                 let next = author.undecided_from();
-                let silent = author.spendable().filter(|it| it.grant.first_sequence >= next);
+                let silent = author.begun(now).filter(|it| it.grant.first_sequence >= next);
                 let unasked = !standing.asks && silent.count() < UNUSED_GRANTS_MAX;
                 if !(is_here || unasked && age >= AUTO_RENEW_SECONDS) {
                     return if unasked { Renewal::Later } else { Renewal::Silent };
@@ -322,15 +329,22 @@ impl Author {
         granted.filter(|it| it.grant.serial != Serial::ENROLMENT && !it.grant.is_bearer())
     }
 
+    /// [`Self::spendable`], without grants that a wrong clock dated in the future. Those must not
+    /// hold up renewal, and are closed when the device spends a later one.
+    fn begun(&self, now: u32) -> impl DoubleEndedIterator<Item = &GrantState> {
+        let latest = now.saturating_add(EARLY_SECONDS_MAX);
+        self.spendable().filter(move |it| it.grant.not_before <= latest)
+    }
+
     /// The grants that can be spent at `now`, Unix seconds.
     fn in_force(&self, now: u32) -> impl Iterator<Item = &GrantState> {
         let ended = |it: &GrantState| it.ended || it.closed || self.has_ended(it.grant.serial);
-        self.spendable().filter(move |it| it.grant.expiry >= now && !ended(it))
+        self.begun(now).filter(move |it| it.grant.expiry >= now && !ended(it))
     }
 
     /// Whether a device whose log has reached its newest grant gets another one now.
     fn needs_another(&self, newest: &GrantState, now: u32) -> bool {
-        let lately = self.spendable().filter(|it| it.grant.expiry >= now).count();
+        let lately = self.begun(now).filter(|it| it.grant.expiry >= now).count();
         let used = newest.frontier_total.minor().saturating_mul(4);
         let age = now.saturating_sub(newest.grant.not_before);
         lately < EAGER_GRANTS_MAX

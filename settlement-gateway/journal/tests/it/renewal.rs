@@ -470,3 +470,27 @@ fn a_payment_that_arrives_with_its_refusal_pays_no_debt_of_its_payee() {
     assert_eq!([1, 2, 3].map(|n| world.held(n)), [0, 100, 0]);
     world.check();
 }
+
+#[test]
+fn grants_from_a_clock_a_year_ahead_do_not_hold_up_renewal() {
+    let mut world = World::new();
+    world.handle(Input::Bulletin).unwrap();
+    let right = world.now;
+    world.now += 365 * 86_400;
+    let (payer, mut log) = phone(&mut world, 1, 5_000, 1_000);
+    world.now = right;
+    renew(&mut world, &payer, 1_000, true);
+    assert_eq!(live(&world, &payer).len(), 4);
+    world.submit_one(&ask(&mut log, &payer, 3, 0).item);
+    assert_eq!((live(&world, &payer), world.held(1)), (vec![(3, 500), (4, 500)], 4_000));
+}
+
+#[test]
+fn clock_that_is_behind_renews_nothing() {
+    let mut world = World::new();
+    world.now += 3 * 86_400;
+    world.handle(Input::Bulletin).unwrap();
+    let (payer, _) = phone(&mut world, 1, 5_000, 1_000);
+    let yesterday = u32::try_from(world.now - 86_400).unwrap();
+    assert_eq!(world.bank.renewal(&payer.key(), &standing(1_000), true, yesterday), Renewal::Later);
+}
