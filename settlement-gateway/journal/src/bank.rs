@@ -13,6 +13,7 @@ use crate::books::transaction::Transaction;
 use crate::intake::prepare::ReceiptCache;
 use crate::limits::SHARED_SECRETS_MAX;
 use crate::past::EventHistory;
+use crate::rebuild::debts::Debts;
 use crate::renewal::Penalty;
 use crate::state::apply::ApplyError;
 use crate::state::clearings::Correspondent;
@@ -67,6 +68,8 @@ pub struct Bank {
     pub(crate) taken: ReceiptCache,
     /// Overrides the clock for event timestamps, Unix seconds.
     pub(crate) date: Option<u64>,
+    /// Debts from rebuilds. They are read from the history at the first tick.
+    pub(crate) debts: Option<Debts>,
 }
 
 impl Bank {
@@ -106,6 +109,7 @@ impl Bank {
             trust,
             taken,
             date,
+            debts: None,
         };
         certificates.iter().for_each(|record| bank.trust_certificate(record));
         bank
@@ -137,6 +141,9 @@ impl Bank {
         let network = self.network.id();
         let bytes = self.past.add(&network, event);
         self.state.apply(&network, event, bytes)?;
+        if let Some(debts) = &mut self.debts {
+            event.transactions.iter().for_each(|transaction| debts.follow(transaction));
+        }
         match &event.change {
             Change::CertificateInstalled { record } => self.trust_certificate(record),
             Change::Enrolled { sealing, .. } => drop(self.sealing.insert(*sealing)),

@@ -113,6 +113,7 @@ impl Work<'_> {
             Input::Tick => {
                 self.tick();
                 self.expire_holds();
+                self.review_debts();
             }
             Input::RaiseFormat { version } => self.raise_format(version)?,
             Input::Hold(input) => self.decide_hold(input)?,
@@ -147,6 +148,7 @@ impl Work<'_> {
         self.close_reached();
         self.close_superseded();
         self.retry_pending();
+        self.collect_debts();
         self.bank.state.evict_finished();
         self.out
     }

@@ -7,9 +7,10 @@
 //!
 //! Signed records contain neither device ownership nor online operations; [`Accounts`] supplies
 //! those. Timestamps give only an approximate order, so an account that runs short gets a temporary
-//! advance, which is reclaimed at the end.
+//! advance, which is reclaimed at the end. What the account cannot repay becomes its debt.
 
 pub mod accounts;
+pub(crate) mod debts;
 mod found;
 mod replay;
 mod steps;
@@ -57,8 +58,9 @@ pub enum Missing {
     /// The payee's receipt, which is needed to decrypt the entry.
     #[error("{0}: the receipt of the payee of entry {1}")]
     Receipt(AuthorId, Hash),
-    /// Deposits of at least this amount, inferred from the account's spending.
-    #[error("account {0}: deposits; {2} minor units are presumed")]
+    /// Credits of at least this amount, inferred from the account's spending. The account owes it
+    /// until they are recovered or entered again.
+    #[error("account {0}: deposits or payments of {2} minor units, which are booked as its debt")]
     PaidIn(CustomerId, Currency, Amount),
     /// The operation with this reference could not be replayed.
     #[error("the postings of operation {reference}", reference = CustomerId(*.0))]
@@ -73,8 +75,8 @@ fn numbered(first: u32, last: u32) -> String {
 /// Prefix of the references of rebuild advances. Other references are random or hashes.
 const ADVANCE: [u8; 8] = *b"advance ";
 
-/// Whether the reference marks a synthetic posting by a rebuild: an advance, its repayment, or a
-/// correcting transfer.
+/// Whether the reference marks a synthetic posting by a rebuild: an advance, a debt, their
+/// repayment, or a correcting transfer.
 pub fn is_advance(reference: &[u8; 16]) -> bool {
     reference.starts_with(&ADVANCE)
 }
@@ -296,8 +298,13 @@ impl Rebuild<'_, '_> {
         self.reclaim_advances();
         self.reclaim_presumed(presumed_before);
         for ((customer, currency), left) in mem::take(&mut self.advanced) {
+            // The advance is repaid from a loan, so the operations file shows no net deposit.
+            if self.work.lend(customer, currency, left) {
+                self.transfer(currency, Account::Customer(customer), Account::Nostro, left);
+            }
             self.missing.insert(Missing::PaidIn(customer, currency, left));
         }
+        self.work.review_debts();
         self.submit_rest();
         self.list_missing(records);
     }
@@ -355,7 +362,7 @@ impl Rebuild<'_, '_> {
         }
     }
 
-    /// Reclaims advances left by earlier rebuilds (up to event `last`), to the extent that the real
+    /// Reclaims advances left by earlier releases' rebuilds (up to event `last`), to the extent that the real
     /// deposits are now recovered.
     fn reclaim_presumed(&mut self, last: u64) {
         let network = self.work.bank.network.id();
@@ -366,6 +373,7 @@ impl Rebuild<'_, '_> {
             let moved = events.iter().flat_map(|event| &event.transactions).filter(|it| {
                 matches!(it.key(), Key::Operation(by) if is_advance(&by))
                     && it.currency() == currency
+                    && it.postings().iter().all(|it| it.account != Account::CustomerLoan(customer))
             });
             let postings = moved.flat_map(Transaction::postings);
             let kept: i128 = postings.filter(|it| it.account == account).map(Posting::signed).sum();
@@ -427,8 +435,8 @@ impl Rebuild<'_, '_> {
         moved
     }
 
-    /// Reclaims the advances. Accounts missing from the accounts file keep theirs, because their
-    /// deposits are unknown.
+    /// Reclaims the advances. Those of accounts missing from the accounts file stay outstanding,
+    /// because their deposits are unknown.
     fn reclaim_advances(&mut self) {
         for ((customer, currency), advanced) in mem::take(&mut self.advanced) {
             let account = Account::Customer(customer);

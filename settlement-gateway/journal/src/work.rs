@@ -25,7 +25,7 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::mem;
 use hundi_ledger::id::{AuthorId, Hash, NetworkId, PublicKey};
-use hundi_ledger::money::Amount;
+use hundi_ledger::money::{Amount, Currency};
 use hundi_ledger::record::item::Item;
 use hundi_ledger::record::sign;
 use hundi_ledger::record::{Record, Signed};
@@ -60,6 +60,8 @@ pub(crate) struct Work<'a> {
     pub(crate) refilled: BTreeSet<PublicKey>,
     /// Authors that moved on to a later grant, whose earlier grants must be closed.
     pub(crate) went_on: BTreeSet<PublicKey>,
+    /// Credited accounts that have a debt from a rebuild.
+    pub(crate) debtors: BTreeSet<(CustomerId, Currency)>,
     /// The cached decryption result of the entry being processed.
     pub(crate) reading: Option<(Hash, Decryption)>,
     /// The last requester's lowest declined limit, cached so that a run of requests needs one
@@ -85,6 +87,7 @@ impl<'a> Work<'a> {
             ready: BTreeSet::new(),
             refilled: BTreeSet::new(),
             went_on: BTreeSet::new(),
+            debtors: BTreeSet::new(),
             reading: None,
             refused: None,
             read_back: EntryCache::default(),
@@ -121,6 +124,7 @@ impl<'a> Work<'a> {
         };
         self.bank.load_cached(mem::take(&mut self.read_back));
         let event = self.bank.record(self.now, change, transactions);
+        self.debtors.extend(self.bank.debts.iter().flat_map(|debts| debts.credited_by(&event)));
         self.out.events.push(event);
         let author = decided.and_then(|key| self.state().authors.get(&key));
         if author.is_some_and(|author| author.superseded_grants().next().is_some()) {
