@@ -53,7 +53,7 @@ use std::future::{Future, pending};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
-use storage::{OpenedStorage, RestoreState, open_journal};
+use storage::{Copies, OpenedStorage, RestoreState, open_journal};
 use tokio::net::TcpListener;
 use tokio::sync::{Mutex, Notify, mpsc, watch};
 use tokio::task::{JoinError, JoinHandle, JoinSet};
@@ -134,15 +134,18 @@ pub async fn build_with_options(
     clock: Clock,
     options: Options,
 ) -> Result<Application, BuildError> {
-    let Options { android, penalty, webhooks, rails, full_sync } = options;
+    let Options { android, penalty, webhooks, rails, full_sync, mirror } = options;
+    let clock = clock.guarded();
     let Config {
         home, access, store, listen, api, monitoring, mdns, reach, peers, bluetooth, ..
     } = config;
     let (people, back_office) = (config.people, config.desk);
     let (tick, rescan, drain) = (config.tick, config.rescan, config.drain);
     let own_journal = (store == JournalLocation::Directory).then(|| journal_dir(&home));
+    let mirror = mirror.filter(|_| own_journal.is_some());
+    let (operations_file, node_store) = (config.operations_file.clone(), home.store());
     let places =
-        write_probe::local_stores(own_journal, home.store(), config.operations_file.clone());
+        write_probe::local_stores(own_journal, node_store, operations_file.clone(), mirror.clone());
     let network = home.network()?;
     let loaded = keys::load_with(&home, &access)?;
     let number = loaded.number;
@@ -161,9 +164,8 @@ pub async fn build_with_options(
     let earlier = bind_compat(config.earlier).await?;
     let monitor = Arc::new(Monitor::new(clock.clone()));
     let monitoring = serve_monitoring(monitoring, &monitor).await?;
-    let opened =
-        open_journal(store, &home, &network, number, config.operations_file.clone(), clock.clone())
-            .await?;
+    let copies = Copies { mirror: mirror.clone(), operations_file };
+    let opened = open_journal(store, &home, &network, number, copies, clock.clone()).await?;
     let OpenedStorage {
         journal,
         db: register,
@@ -270,6 +272,7 @@ pub async fn build_with_options(
         rails,
         state: ServiceState::new(back_office, name, address),
         dir: home.dir().to_path_buf(),
+        mirror,
         projection: projection::Projection::default(),
         backups: Mutex::default(),
         feed: crate::service::events::feed::Feed::default(),
@@ -466,6 +469,7 @@ impl Application {
             intakes.spawn(replication::run(Arc::clone(&shared), Arc::clone(high_water)));
         }
         intakes.spawn(crate::service::accounts::cash_debts::run(Arc::clone(&shared)));
+        intakes.spawn(crate::service::system::restores::run(Arc::clone(&shared)));
         intakes.spawn(jobs::expiry::run(Arc::clone(&shared)));
         intakes.spawn(sweeps::run(Arc::clone(&shared)));
         intakes.spawn(crate::service::posting::holds::run(Arc::clone(&shared)));

@@ -19,6 +19,7 @@ mod payment;
 mod programs;
 mod rails;
 mod rebuild;
+mod restore;
 mod risk;
 mod run;
 mod sandbox;
@@ -69,7 +70,7 @@ pub(crate) const GROUPS: &Groups = &[
     ("Access and integrations", &["staff", "api-key", "webhook", "events"]),
     (
         "Maintenance and recovery",
-        &["status", "migrate", "upgrade", "backup", "restored", "rebuild", "resume"],
+        &["status", "migrate", "upgrade", "backup", "restore", "restored", "rebuild", "resume"],
     ),
 ];
 
@@ -238,9 +239,14 @@ enum Command {
     ///
     /// The gateway can keep running. The bank's keys are not included.
     Backup(rebuild::BackupArgs),
+    /// Restore the bank from its mirror or database.
+    ///
+    /// Recovers every acknowledged change, audits the books and resumes. With PostgreSQL, recover
+    /// the database first. Exits with status 1 if the bank stays stopped.
+    Restore(restore::RestoreArgs),
     /// Rebuild the books from backups and device records.
     ///
-    /// Stop the gateway first. Anything that cannot be recovered is listed.
+    /// The last resort if `restore` is impossible. Stop the gateway first. Anything that cannot be recovered is listed.
     Rebuild(rebuild::RebuildArgs),
     /// Mark the books as restored from an older copy.
     ///
@@ -303,6 +309,7 @@ pub(crate) fn execute(args: Args) -> Result<Report, Failure> {
         Command::Audit(args) => books::audit(&home, args),
         Command::Backup(args) => rebuild::backup(&home, args),
         Command::Rebuild(args) => rebuild::rebuild(&home, args),
+        Command::Restore(args) => restore::execute(&home, args),
         Command::Restored(args) => rebuild::restored(&home, args),
         command => with_client(&Client::find_started(&home)?, command),
     }
@@ -358,6 +365,7 @@ fn with_client(client: &Client, command: Command) -> Result<Report, Failure> {
         | Command::Audit(_)
         | Command::Backup(_)
         | Command::Rebuild(_)
+        | Command::Restore(_)
         | Command::Restored(_) => {
             Err(Failure::usage(anyhow!("this command needs no running gateway")))
         }

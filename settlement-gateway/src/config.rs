@@ -82,6 +82,8 @@ pub struct Options {
     pub rails: rails::Rails,
     /// Which unscoped mesh peers get every customer's records.
     pub full_sync: FullSync,
+    /// Synchronous copy of the embedded stores, on another disk.
+    pub mirror: Option<PathBuf>,
 }
 
 /// Configuration of the public listener, which serves the web wallet and customer API.

@@ -40,6 +40,7 @@ pub(crate) mod payment_links;
 pub mod payments;
 pub(crate) mod rails;
 pub(crate) mod refunds;
+pub mod restores;
 pub mod risk;
 pub mod sandbox;
 pub(crate) mod settlements;

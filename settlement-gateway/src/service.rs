@@ -94,6 +94,8 @@ pub(crate) struct Service {
     pub(crate) flush: crate::recovery::operations_file::flush::Flush,
     /// The gateway's data directory.
     pub(crate) dir: PathBuf,
+    /// The file that mirrors the embedded stores, if any.
+    pub(crate) mirror: Option<PathBuf>,
     /// Ensures that only one backup runs at a time.
     pub(crate) backups: Mutex<()>,
 }

@@ -2,5 +2,6 @@
 
 pub mod db;
 pub mod journal;
+pub(crate) mod mirror;
 pub mod paths;
 pub mod stale_marker;

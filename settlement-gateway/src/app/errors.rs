@@ -41,8 +41,8 @@ pub enum BuildError {
          `hundi-gateway rebuild --from-journal`"
     )]
     Beside(PathBuf),
-    /// A restore from backup was interrupted.
-    #[error("`hundi-gateway rebuild --from-backup` was interrupted: run it again")]
+    /// A restore from a mirror or backup was interrupted.
+    #[error("`hundi-gateway restore` or `rebuild --from-backup` was interrupted: run it again")]
     CutOff,
     /// The bank's state cannot be loaded from the journal.
     #[error(transparent)]

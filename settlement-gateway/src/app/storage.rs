@@ -6,8 +6,9 @@ use crate::bank::high_water::{HighWater, load_checked};
 use crate::base::clock::Clock;
 use crate::recovery::operations_file::{OperationsFileState, WriteError};
 use crate::recovery::rebuild::{has_books, placeholder_rows};
-use crate::storage::db::{Database, if_migrated, recoveries};
+use crate::storage::db::{Database, if_migrated, recoveries, server_time};
 use crate::storage::journal::{self, JournalLocation, JournalStore, restore_detection};
+use crate::storage::mirror::MirrorError;
 use crate::storage::paths::{db_file, journal_dir};
 use hundi_ledger::id::BankNumber;
 use hundi_ledger::record::network::Network;
@@ -36,6 +37,12 @@ pub(super) struct RestoreState {
     pub(super) dir: Option<PathBuf>,
 }
 
+/// The files on another disk from which the stores can be recovered.
+pub(super) struct Copies {
+    pub(super) mirror: Option<PathBuf>,
+    pub(super) operations_file: Option<PathBuf>,
+}
+
 /// Opens the journal and customer database and replays the journal. Uses a blocking thread because
 /// replay can be slow.
 pub(super) async fn open_journal(
@@ -43,18 +50,26 @@ pub(super) async fn open_journal(
     home: &Home,
     network: &Network,
     number: BankNumber,
-    operations: Option<PathBuf>,
+    Copies { mirror, operations_file: operations }: Copies,
     clock: Clock,
 ) -> Result<OpenedStorage, BuildError> {
     let (dir, people, network) = (journal_dir(home), db_file(home), network.clone());
     let own = home.dir().to_owned();
     let opened = tokio::task::spawn_blocking(move || {
-        let (journal, register) = journal::open_with_db(&place, &dir, &people, network.id())?;
-        let high_water =
-            journal.is_shared().then(|| HighWater::open(&own, Arc::clone(&register), clock));
+        let opened = journal::open_mirrored(
+            &place,
+            (&dir, &people),
+            mirror.as_deref(),
+            (network.id(), number),
+        );
+        let (journal, register) = opened.map_err(MirrorError::widen::<BuildError>)?;
+        let high_water = journal
+            .is_shared()
+            .then(|| HighWater::open(&own, Arc::clone(&register), clock.clone()));
         let high_water = high_water.transpose()?.map(Arc::new);
         let (loaded, records) = load_checked(&journal, (&network, number), high_water.as_deref())?;
         let bank = &loaded.0;
+        clock.check_against(bank, server_time(&*journal, &*register)?);
         if place != JournalLocation::Directory && bank.events() == 0 && has_books(&dir, &network)? {
             return Err(BuildError::Beside(dir));
         }

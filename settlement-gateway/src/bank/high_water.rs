@@ -124,20 +124,20 @@ impl HighWater {
         Ok(())
     }
 
-    /// Returns the last event that this gateway saw committed, if the journal no longer has it.
+    /// Describes the loss of the last event that this gateway saw committed, if the journal no longer has it.
     /// Returns `None` if the event's time falls in a data loss that an operator already resolved.
-    fn lost_mark(
+    pub(crate) fn find_loss(
         &self,
         journal: &dyn JournalStore,
         bank: &Bank,
-    ) -> Result<Option<Mark>, StoreError> {
+    ) -> Result<Option<StaleJournal>, StoreError> {
         let Some(mark) = *locked(&self.mark) else { return Ok(None) };
         if Mark::read(journal, bank, mark.event)? == Some(mark) {
             return Ok(None);
         }
         let recoveries = if_migrated(recoveries::all(&*self.db))?;
-        Ok(Some(mark)
-            .filter(|_| !recoveries.iter().any(|it| (it.since..=it.resumed_at).contains(&mark.at))))
+        let is_resolved = recoveries.iter().any(|it| (it.since..=it.resumed_at).contains(&mark.at));
+        Ok((!is_resolved).then(|| StaleJournal::from_high_water(mark.event, mark.at)))
     }
 
     /// Halts payment processing if the journal has lost the last event that this gateway saw
@@ -148,7 +148,7 @@ impl HighWater {
         (bank, tally): &mut Loaded,
     ) -> Result<(), LoadError> {
         *locked(&self.observed) = None;
-        let Some(mark) = self.lost_mark(journal, bank)? else {
+        let Some(lost) = self.find_loss(journal, bank)? else {
             *locked(&self.observed) = Mark::read(journal, bank, bank.events())?;
             return Ok(());
         };
@@ -157,13 +157,12 @@ impl HighWater {
             // restore only into an empty database.
             let error = format!(
                 "the database is empty, but had {} events: check `store`, restore it with `rebuild`, or remove this file",
-                mark.event
+                locked(&self.mark).map_or(0, |mark| mark.event)
             );
             return Err(
                 StoreError::Refused { place: self.path.display().to_string(), error }.into()
             );
         }
-        let lost = StaleJournal::from_high_water(mark.event, mark.at);
         tracing::error!("{lost}: the bank is stopped");
         // Record the data loss before the halt event. Otherwise a crash in between would let an
         // operator resume without acknowledging the loss with `--lost`.

@@ -30,7 +30,7 @@ use crate::base::bounds::{
     GROUP_ITEMS_MAX, PIPELINE_DEPTH, PIPELINE_ITEMS_MIN, RELOAD_PAUSE_MAX, RELOAD_PAUSE_MIN,
     REQUESTS_MAX, UNIT_EVENTS_MAX,
 };
-use crate::base::clock::{Clock, JumpDetector};
+use crate::base::clock::Clock;
 use crate::base::recv::{RecvOutcome, receive_within};
 use crate::storage::journal::{JournalStore, LockPhase, StoreError, Unit};
 use crate::telemetry::health::Monitor;
@@ -38,7 +38,7 @@ use crate::telemetry::traces::Part;
 use data_encoding::HEXLOWER;
 use hundi_journal::bank::Bank;
 use hundi_journal::event::Event;
-use hundi_journal::input::Keys;
+use hundi_journal::input::{Input, Keys};
 use hundi_journal::operation::OperateError;
 use hundi_journal::output::{Notification, Outputs};
 use hundi_journal::prepare::Submission;
@@ -142,7 +142,6 @@ pub(crate) fn start_monitored(
         publish,
         inbox,
         monitor,
-        jumps: JumpDetector::new(clock.instant()),
         clock,
         high_water,
         in_transaction: false,
@@ -163,7 +162,6 @@ struct BankThread {
     inbox: mpsc::Receiver<Request>,
     monitor: Arc<Monitor>,
     clock: Clock,
-    jumps: JumpDetector,
     high_water: Option<Arc<HighWater>>,
     /// Whether a journal transaction is open.
     in_transaction: bool,
@@ -373,15 +371,10 @@ impl BankThread {
             .filter(|_| self.signing_enabled && self.monitor.writes.is_journal_writable())
     }
 
-    /// Returns the system time. If the clock appears to have jumped, also gives the bank a
-    /// corrected time for event timestamps.
+    /// Returns the time. Event timestamps never go back, even if it is before the last one.
     fn read_clock(&mut self) -> u64 {
-        let now = self.clock.now();
-        self.bank.date_by(self.jumps.timestamp_override(
-            self.clock.instant(),
-            now,
-            self.bank.decided_at(),
-        ));
+        let (now, last) = (self.clock.now(), self.bank.decided_at());
+        self.bank.date_by((now < last).then_some(last));
         now
     }
 
@@ -520,8 +513,7 @@ impl BankThread {
                 self.batch.replies.push((reply, answer, span));
             }
             Request::Query(question) => {
-                // Called for its side effect: it corrects the ledger's time after a system clock
-                // jump, which queries about deadlines depend on.
+                // Called for its side effect: queries report whether timestamps are overridden.
                 self.read_clock();
                 self.batch.query_replies.push(question(&self.bank));
             }
@@ -541,12 +533,10 @@ impl BankThread {
             // Copy the events into the reply: callers read the outcome from them.
             let with_events = |outputs: Outputs| (outputs.events.clone(), outputs);
             let decided = match step {
-                Step::Input(input) => {
-                    self.bank.decide(now, entropy, input, &self.keys).map(with_events)
-                }
+                Step::Input(input) => self.decide_input(now, entropy, input).map(with_events),
                 Step::Computed(build) => {
                     let input = build(&self.bank);
-                    self.bank.decide(now, entropy, input, &self.keys).map(with_events)
+                    self.decide_input(now, entropy, input).map(with_events)
                 }
                 Step::RequireUnused(_) if self.bank.fault().is_some() => Err(HandleError::Stopped),
                 Step::RequireUnused(id) => {
@@ -574,6 +564,20 @@ impl BankThread {
             }
         }
         Ok(Ok(answers))
+    }
+
+    /// Postpones renewals while the clock is distrusted: after a real outage, a grant dated from
+    /// the last event could have expired already.
+    fn decide_input(
+        &mut self,
+        now: u64,
+        entropy: [u8; 32],
+        input: Input,
+    ) -> Result<Outputs, HandleError> {
+        if matches!(input, Input::Renew { .. }) && self.clock.is_doubted() {
+            return Ok(Outputs::default());
+        }
+        self.bank.decide(now, entropy, input, &self.keys)
     }
 
     /// Settles a batch of submitted messages. If gateways share the journal's database, events are

@@ -11,6 +11,7 @@ use hundi_gateway::base::format::show_moment;
 use hundi_gateway::dto::accounts::{Account, Accounts};
 use hundi_gateway::dto::books::{Audit, Books, BooksReport};
 use hundi_gateway::dto::entries::SubmitResponse;
+use hundi_gateway::dto::restores::RestoreTasks;
 use hundi_gateway::dto::status::{Fault, FaultRecord, FullStatus, Resume, Status};
 use hundi_gateway::dto::upgrade::Upgrade;
 use hundi_gateway::keys;
@@ -63,7 +64,7 @@ const PROGRESS_NOTICE_DELAY: Duration = Duration::from_secs(3);
 /// Audits the books and reports the findings.
 pub(super) fn audit(home: &Home, args: SettingsArgs) -> Result<Report, Failure> {
     let (settings, _) = args.load_settings(home, Vec::new())?;
-    let audit = with_progress_notice(|| run_audit(home, &settings.store()))?;
+    let audit = with_progress_notice("audit", || run_audit(home, &settings.store()))?;
     let mut shown = format!(
         "events       {}\ntransactions {}\nentries      {}\nsettled      {} payments and refunds: the entries that moved money\n\
          journal hash {}\n",
@@ -85,13 +86,15 @@ pub(super) fn audit(home: &Home, args: SettingsArgs) -> Result<Report, Failure> 
 }
 
 /// Runs `work` and prints a progress notice if it is slow.
-fn with_progress_notice<T>(work: impl FnOnce() -> T) -> T {
+pub(super) fn with_progress_notice<T>(what: &'static str, work: impl FnOnce() -> T) -> T {
     let since = Instant::now();
     let waiting = thread::spawn(move || {
         // The calling thread wakes this one early if `work` finishes first.
         thread::park_timeout(PROGRESS_NOTICE_DELAY);
         if since.elapsed() >= PROGRESS_NOTICE_DELAY {
-            tell("hundi-gateway: the audit is running. With many payments it takes minutes");
+            tell(format_args!(
+                "hundi-gateway: the {what} is running. With many payments it takes minutes"
+            ));
         }
     });
     let done = work();
@@ -237,7 +240,7 @@ pub(super) fn submit(client: &Client, file: &Path) -> Result<Report, Failure> {
 const CLOCK_SKEW_SECONDS_MAX: u64 = 60;
 
 pub(super) fn status(client: &Client) -> Result<Report, Failure> {
-    let FullStatus { base: status, mesh, .. } = client.get("/v1/status")?;
+    let FullStatus { base: status, mesh, protection, .. } = client.get("/v1/status")?;
     let listen: Vec<String> = status.listen.iter().map(SocketAddr::to_string).collect();
     let mut shown = format!(
         "bank      {}\nnetwork   {}\nepoch     {}\ndigest    {}\nlistening {}\nlinks     {}\nauthors   {}\n\
@@ -258,6 +261,9 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
         status.frozen.join(", "),
     );
     shown += &super::mesh::describe(&mesh);
+    // Ignore errors: a gateway on an earlier release lacks this route.
+    let tasks: Option<RestoreTasks> = client.get("/v1/restore-tasks").ok();
+    shown += &super::restore::describe(&protection, tasks.as_ref());
     let mut add = |label, text: &str| shown += &paragraph(label, text);
     // Ignore errors: a gateway on an earlier release lacks this route.
     let upgrade: Option<Upgrade> = client.get("/v1/upgrade").ok();
@@ -270,8 +276,8 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
     if status.clock_doubted {
         add(
             "clock     ",
-            "far from the last event, or before the network was created: correct the system clock if it is wrong. \
-             If it previously ran ahead, this warning clears once real time catches up",
+            "it has jumped, or is far from the last event: correct the system clock if it is wrong. After a jump, no \
+             limits are issued for ten minutes. If it previously ran ahead, this warning clears once real time catches up",
         );
     }
     if status.bank_time != 0 && status.bank_time.abs_diff(status.time) > CLOCK_SKEW_SECONDS_MAX {
@@ -334,6 +340,8 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
     let mut report = Report { exit, ..Report::answered(shown, &status) };
     report.json["upgrade"] = json!(upgrade);
     report.json["mesh"] = json!(mesh);
+    report.json["protection"] = json!(protection);
+    report.json["restore_tasks"] = json!(tasks.map_or(0, |it| it.total));
     Ok(report)
 }
 

@@ -13,7 +13,9 @@ use hundi_journal::account::CustomerId;
 use hundi_journal::rebuild::Missing;
 use hundi_ledger::money::Currency;
 use hundi_node::client::{Client, ClientError};
-use hundi_node::command_line::{EXIT_LACKS, EXIT_REFUSED, EXIT_USAGE, Failure, Report, paragraph};
+use hundi_node::command_line::{
+    EXIT_LACKS, EXIT_OK, EXIT_REFUSED, EXIT_USAGE, Failure, Report, paragraph,
+};
 use hundi_node::container;
 use hundi_node::home::Home;
 use hundi_node::money::show;
@@ -133,7 +135,12 @@ pub(super) fn rebuild(home: &Home, args: RebuildArgs) -> Result<Report, Failure>
     };
     report.text += &paragraph("", advice);
     if run == Run::Real {
-        add_unrecovered(&mut report, &gaps::find(home, &settings).map_err(failure)?.unnamed);
+        let gaps = gaps::find(home, &settings).map_err(failure)?;
+        add_unrecovered(&mut report, &gaps.unnamed);
+        // Missing data is listed above.
+        let checks = gaps.tasks.iter().filter(|task| !task.starts_with("Missing"));
+        report.text.extend(checks.map(|task| paragraph("TO DO        ", task)));
+        report.json["tasks"] = json!(gaps.tasks);
     }
     if let Some(stale) = &books.newer {
         let needs = match stale.operations {
@@ -154,6 +161,7 @@ pub(super) fn rebuild(home: &Home, args: RebuildArgs) -> Result<Report, Failure>
     }
     report.json["operations"] = json!(books.operations);
     report.json["stopped"] = json!(books.newer.is_some());
+    report.json["complete"] = json!(report.exit == EXIT_OK && books.missing.is_empty());
     // This JSON field is always empty. It remains for scripts written against earlier releases.
     report.json["left_out"] = json!([]);
     Ok(report)
@@ -251,7 +259,9 @@ fn report(books: &RebuildReport, records: Option<&[&Path]>, run: Run) -> Report 
     });
     let mut report = Report::new(shown, json);
     add_frozen(&mut report, &books.frozen_holds);
-    if !books.missing.is_empty() || !truncated.is_empty() {
+    // Phones resubmit missing payments, so those need no operator.
+    let returns = |it: &Missing| matches!(it, Missing::Entries(..) | Missing::Settled(..));
+    if !books.missing.iter().all(returns) || !truncated.is_empty() {
         report.exit = EXIT_REFUSED;
     }
     report
@@ -341,7 +351,7 @@ fn render(missing: &Missing) -> Value {
     }
 }
 
-fn failure(error: RebuildError) -> Failure {
+pub(super) fn failure(error: RebuildError) -> Failure {
     let exit = match &error {
         RebuildError::Home(_)
         | RebuildError::Keys(_)

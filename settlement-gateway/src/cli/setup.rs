@@ -5,9 +5,10 @@ use clap::Args;
 use hundi_gateway::keys::hsm::TokenLocation;
 use hundi_gateway::keys::{self, HSM_FILE, InitError, KeyLocations, Membership, PeerBank};
 use hundi_ledger::id::{BankNumber, PublicKey};
-use hundi_node::command_line::{EXIT_USAGE, Failure, Report};
+use hundi_node::command_line::{EXIT_USAGE, Failure, Report, paragraph};
 use hundi_node::home::{Home, HomeError};
 use serde_json::{Value, json};
+use std::fs;
 use std::path::{Path, PathBuf};
 
 /// Arguments of `init`.
@@ -43,12 +44,16 @@ pub(crate) struct InitArgs {
     /// key here].
     #[arg(long, value_name = "ROOT")]
     root: Option<PublicKey>,
+    /// Keep a synchronous copy of the books in this file, in a folder of its own on another disk.
+    #[arg(long, value_name = "FILE")]
+    mirror: Option<PathBuf>,
 }
 
 pub(super) fn init(dir: &Path, args: InitArgs) -> Result<Report, Failure> {
     let place = args.pkcs11.clone().zip(args.token.clone());
     let place = place.map(|(module, token)| TokenLocation { module, token });
     let places = KeyLocations { hsm: place.zip(args.pin_file.clone()), root: args.root };
+    let mirror = args.mirror.as_deref().map(check_mirror).transpose()?;
     let membership = match args {
         InitArgs { genesis: Some(genesis), .. } => Membership::Existing { genesis },
         InitArgs { network: Some(network), name: Some(bank), peer_bank, .. } => {
@@ -83,7 +88,27 @@ pub(super) fn init(dir: &Path, args: InitArgs) -> Result<Report, Failure> {
     if is_demo {
         shown += "This is a demo: its secrets are in files. A real bank has them in an HSM (--pkcs11).\n";
     }
+    let settings = dir.join(keys::SETTINGS_FILE);
+    if let Some(mirror) = &mirror {
+        let mut text = fs::read_to_string(&settings).unwrap_or_default();
+        // A JSON string is also a TOML string.
+        text += &format!("mirror = {}\n", json!(mirror));
+        home.replace(keys::SETTINGS_FILE, text.as_bytes())?;
+    }
+    let advice = match &mirror {
+        Some(mirror) => format!(
+            "The books are mirrored to {mirror}. Keep a copy of this directory's present files on \
+             another machine: a restore needs them."
+        ),
+        None => format!(
+            "Before the first customer, add mirror = \"/OTHER/DISK/mirror.sqlite\" to {}. Without a \
+             mirror or PostgreSQL, a lost disk loses changes since the last backup.",
+            settings.display()
+        ),
+    };
+    shown += &paragraph("", &advice);
     let mut json = json!({
+        "mirror": mirror,
         "network": network.id().to_string(),
         "genesis": genesis,
         "bank": number.0,
@@ -94,6 +119,21 @@ pub(super) fn init(dir: &Path, args: InitArgs) -> Result<Report, Failure> {
         json[field] = requested.as_ref().map_or(Value::Null, |it| it.json[field].clone());
     }
     Ok(Report::new(shown, json))
+}
+
+/// Checks the place of a new bank's mirror, and returns its absolute path.
+fn check_mirror(file: &Path) -> Result<String, Failure> {
+    let path = std::path::absolute(file).map_err(Failure::usage)?;
+    let why = match path.to_str() {
+        _ if path.is_dir() => "is a folder: name a file in it",
+        _ if path.exists() => "exists: choose another file. To recover its bank, see `restore`",
+        _ if !path.parent().is_some_and(Path::is_dir) => {
+            "has no folder: mount its disk and create one"
+        }
+        None => "is not a UTF-8 path: choose another file",
+        Some(text) => return Ok(text.to_owned()),
+    };
+    Err(Failure::usage(anyhow!("{} {why}", path.display())))
 }
 
 pub(super) fn root(dir: &Path) -> Result<Report, Failure> {

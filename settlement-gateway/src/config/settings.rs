@@ -28,7 +28,7 @@ use hundi_node::home::Home;
 use hundi_node::telemetry::{Levels, LogFormat};
 use std::fmt;
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// Prefix of the gateway's environment variables.
@@ -58,6 +58,7 @@ pub struct Settings {
     pub access: Access,
     database: Option<Address>,
     database_options: postgres::Options,
+    mirror: Option<PathBuf>,
     operations_file: Option<PathBuf>,
     listen: Vec<SocketAddr>,
     api: SocketAddr,
@@ -97,6 +98,7 @@ impl Default for Settings {
             access: Access::default(),
             database: None,
             database_options: postgres::Options::default(),
+            mirror: None,
             operations_file: None,
             listen: vec![SocketAddr::from(([0, 0, 0, 0], 0))],
             api: SocketAddr::from(([127, 0, 0, 1], 0)),
@@ -209,12 +211,15 @@ impl Settings {
     /// Checks the settings against each other.
     ///
     /// # Errors
-    /// When one needs a listener that is off.
+    /// When one needs a listener that is off, or the other storage engine.
     pub fn check_listeners(&self) -> Result<(), SettingsError> {
         let needs_public = "none while public is off";
         let (key, text, allowed) = match (self.public, &self.public_url, &self.android_app) {
             _ if self.gatt_only && self.ble.is_none() => {
                 ("gatt_only", "true".to_owned(), "false while ble is off")
+            }
+            _ if let (Some(mirror), Some(_)) = (&self.mirror, &self.database) => {
+                ("mirror", mirror.display().to_string(), "none while store is a database")
             }
             (None, Some(url), _) => ("public_url", url.clone(), needs_public),
             (None, _, Some(dir)) => ("android_app", dir.display().to_string(), needs_public),
@@ -232,6 +237,16 @@ impl Settings {
             JournalLocation::Database { address, options }
         };
         self.database.as_ref().map_or(JournalLocation::Directory, database)
+    }
+
+    /// Returns the path of the embedded stores' mirror, if configured.
+    pub fn mirror(&self) -> Option<&Path> {
+        self.mirror.as_deref().filter(|_| self.database.is_none())
+    }
+
+    /// Whether payment providers are configured.
+    pub(crate) fn has_rails(&self) -> bool {
+        self.rails_file.is_some()
     }
 
     /// Returns the path of the operations file (the recovery log), if configured.
@@ -259,6 +274,7 @@ impl Settings {
             webhooks: self.webhooks.clone(),
             rails: Rails::default(),
             full_sync: self.full_sync,
+            mirror: self.mirror.clone(),
         })
     }
 

@@ -3,6 +3,7 @@
 //! The gateway's mesh node syncs entries (records in devices' signed offline payment logs) peer to
 //! peer. The bank halts, and signs nothing, while its journal may be out of date.
 
+use super::restores::Protection;
 use hundi_api::mesh::Peer;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -61,7 +62,8 @@ pub struct Status {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub operations_unwritten: Option<String>,
     /// The write error of each data store that is not writable, keyed by `journal`, `register`
-    /// (customer database), `node` (peer-to-peer data) or `operations_file` (recovery log).
+    /// (customer database), `node` (peer-to-peer data), `operations_file` (recovery log) or
+    /// `mirror`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub writes_refused: BTreeMap<String, String>,
     /// The number of escrow holds whose terms (payee, payers and deadline) were lost from the
@@ -72,9 +74,9 @@ pub struct Status {
     /// lose payments.
     #[serde(default)]
     pub asynchronous_standbys: bool,
-    /// The gateway's clock time, in Unix seconds.
+    /// The gateway's system clock, in Unix seconds.
     pub time: u64,
-    /// Whether the system clock looks wrong: far from the time of the last journal event, or
+    /// Whether the system clock looks wrong: it has jumped, or is far from the time of the last journal event, or
     /// earlier than the payment network's creation.
     pub clock_doubted: bool,
     /// The time against which settlement deadlines are checked, in Unix seconds. After downtime or
@@ -184,7 +186,7 @@ pub struct Mesh {
     pub limits_reached: BTreeMap<String, u64>,
 }
 
-/// [`Status`], with the state of the mesh.
+/// [`Status`], with the state of the mesh and the protection of the books.
 #[derive(Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct FullStatus {
@@ -194,9 +196,14 @@ pub struct FullStatus {
     /// Empty from a gateway of an earlier release.
     #[serde(default)]
     pub mesh: Mesh,
+    /// Empty from a gateway of an earlier release.
+    #[serde(default)]
+    pub protection: Protection,
 }
 
 super::extended::extend_schema!(FullStatus, Status, {
     /// What the gateway shares with its peers, and the limits that it has reached.
     mesh: Mesh,
+    /// What a restore would recover after the loss of the disk that holds the books.
+    protection: Protection,
 });

@@ -199,7 +199,7 @@ async fn bank_info(State(public): PublicState) -> Json<Bank> {
         bank: number.0,
         name: name.unwrap_or_default(),
         genesis: HEXLOWER.encode(&public.network.encode()),
-        now_ms: public.app.clock.millis(),
+        now_ms: public.app.clock.for_devices().millis(),
     })
 }
 

@@ -4,7 +4,7 @@
 use crate::recovery::operations_file::{
     OperationsFileState, OperationsWriter, WriteError, records,
 };
-use crate::recovery::stale_journal;
+use crate::recovery::{stale_journal, tasks};
 use crate::service::Service;
 use crate::storage::stale_marker::{self, StaleJournal};
 use hundi_journal::bank::Bank;
@@ -91,7 +91,8 @@ pub(crate) async fn tail_journal(
             }
             Err(WriteError::JournalMismatch) => {
                 let place = path.clone();
-                let find = move |bank: &Bank| stale_journal::find(&place, bank, false);
+                let deferred = app.with_db(tasks::deferred).await.unwrap_or_default();
+                let find = move |bank: &Bank| stale_journal::find(&place, (bank, &deferred), false);
                 if let Ok(Ok(Some(stale))) = app.bank.ask(find).await {
                     return Some(OperationsFileState::AheadOfJournal(path, stale));
                 }

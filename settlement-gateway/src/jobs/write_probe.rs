@@ -2,7 +2,7 @@
 
 use crate::service::Service;
 use crate::storage::db::{if_migrated, login_attempts};
-use crate::telemetry::write_probe::{CUSTOMER_DB, JOURNAL};
+use crate::telemetry::write_probe::{CUSTOMER_DB, JOURNAL, MIRROR};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,16 +11,23 @@ use std::time::Duration;
 const PROBE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Tests writes to the journal and the customer database until the gateway stops, and logs when
-/// either becomes unwritable or recovers.
+/// either becomes unwritable or recovers. The test also reattaches a mirror that has returned.
 pub(crate) async fn run(app: Arc<Service>) {
     let mut reported = BTreeMap::new();
     loop {
         let (journal, db) = (Arc::clone(&app.journal), Arc::clone(&app.db));
-        let now = app.clock.now();
+        let (now, has_mirror) = (app.clock.now(), app.mirror.is_some());
         let try_out = move || {
-            let db = if_migrated(login_attempts::probe_write(&*db, now));
-            let tried = [(JOURNAL, journal.try_out()), (CUSTOMER_DB, db)];
-            tried.into_iter().filter_map(|(store, tried)| Some((store, tried.err()?.to_string())))
+            let journal = (JOURNAL, journal.try_out());
+            let db = (CUSTOMER_DB, if_migrated(login_attempts::probe_write(&*db, now)));
+            [db, journal].into_iter().filter_map(move |(store, tried)| {
+                // The embedded stores themselves have no transient errors.
+                let error = tried.err()?;
+                Some((
+                    if has_mirror && error.is_passing() { MIRROR } else { store },
+                    error.to_string(),
+                ))
+            })
         };
         // Joining fails only at runtime shutdown or after a panic, which is already logged.
         if let Ok(refused) = tokio::task::spawn_blocking(try_out).await {

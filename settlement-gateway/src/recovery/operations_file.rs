@@ -10,7 +10,7 @@ pub(crate) mod records;
 pub(crate) mod replayed;
 
 use super::rebuild::accounts::{DeviceEnrolment, ExportedOperation};
-use super::stale_journal;
+use super::{stale_journal, tasks};
 use crate::storage::db::Database;
 use crate::storage::journal::{JournalStore, StoreError};
 use crate::storage::stale_marker::{self, StaleJournal};
@@ -234,7 +234,7 @@ impl OperationsFileState {
         (journal, db, bank): (&dyn JournalStore, &dyn Database, &Bank),
         is_old: bool,
     ) -> Result<Self, WriteError> {
-        let mut stale = stale_journal::find(path, bank, is_old)?;
+        let mut stale = stale_journal::find(path, (bank, &tasks::deferred(db)?), is_old)?;
         if let Some(lost) = &stale
             && lost.is_loss_accepted(db)?
         {

@@ -10,19 +10,22 @@ mod terminals;
 use super::backup::{self, Backup, BackupError};
 use super::operations_file::records;
 use super::stale_journal::{self, known_until};
+use super::target::{Target, random, read_node_store};
+use super::tasks::{self, Method, TASKS, Task};
 use crate::bank::archiver::{LoadError, load};
 use crate::base::bounds::UNIT_EVENTS_MAX;
 use crate::base::clock::Clock;
 use crate::config::settings::Settings;
 use crate::keys::{self, KeysError};
-use crate::storage::db::recoveries::{self, Recovery};
+use crate::storage::db::recoveries::Recovery;
 use crate::storage::db::sqlite::Sqlite;
 use crate::storage::db::{self, Database, cards, holds, notes, projection};
 use crate::storage::journal::embedded::Embedded;
 use crate::storage::journal::{
     self, AccountRow, JournalLocation, JournalStore, StoreError, Unit, restore_detection,
 };
-use crate::storage::paths::{DB_FILE_NAME, db_file, journal_dir};
+use crate::storage::mirror;
+use crate::storage::paths::{DB_FILE_NAME, journal_dir};
 use crate::storage::stale_marker::{self, StaleJournal};
 use accounts::{AccountsError, AccountsFile};
 use hundi_journal::account::{Account, CustomerId};
@@ -31,12 +34,11 @@ use hundi_journal::hold::EscrowId;
 use hundi_journal::input::{Input, Operation, OperationKind};
 use hundi_journal::rebuild::{Missing, Rebuilt};
 use hundi_journal::state::Customer;
-use hundi_ledger::id::{AuthorId, BankNumber, Hash, PublicKey};
+use hundi_ledger::id::{AuthorId, Hash, PublicKey};
 use hundi_ledger::money::Currency;
 use hundi_ledger::record::network::Network;
 use hundi_node::home::{Home, HomeError};
 use hundi_node::money::in_major_units;
-use hundi_node::store::{Store, StoreOptions};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -145,49 +147,6 @@ fn describe_missing(
     currency.map_or(description.clone(), |currency| in_major_units(&description, currency))
 }
 
-/// The journal and database being rebuilt, and the identity of their bank.
-struct Target {
-    network: Network,
-    number: BankNumber,
-    journal: Arc<dyn JournalStore>,
-    db: Arc<dyn Database>,
-    /// Directory of the embedded journal; `None` for PostgreSQL.
-    dir: Option<PathBuf>,
-}
-
-impl Target {
-    fn open(home: &Home, settings: &Settings, number: BankNumber) -> Result<Self, RebuildError> {
-        let network = home.network()?;
-        let (place, dir) = (settings.store(), journal_dir(home));
-        let (journal, register) =
-            journal::open_with_db(&place, &dir, &db_file(home), network.id())?;
-        let dir = (place == JournalLocation::Directory).then_some(dir);
-        Ok(Self { network, number, journal, db: register, dir })
-    }
-
-    fn load(&self) -> Result<Bank, RebuildError> {
-        Ok(load(&self.journal, &self.network, self.number)?.0)
-    }
-
-    /// Commits the transaction `unit` after event number `known`, and adds `recovery`, if given, to
-    /// the history of restores. Fails if another gateway has appended meanwhile.
-    fn append(
-        &self,
-        known: u64,
-        unit: &Unit,
-        recovery: Option<&Recovery>,
-    ) -> Result<(), RebuildError> {
-        if !self.journal.begin(known)?.is_empty() {
-            self.journal.append(&Unit::default())?;
-            return Err(RebuildError::InUse);
-        }
-        // Save the restore-history row before committing the events. In the opposite order, a crash
-        // in between would leave rebuilt events with nothing to show that they came from a restore.
-        recovery.map_or(Ok(()), |recovery| recoveries::save(&*self.db, recovery))?;
-        Ok(self.journal.append(unit)?)
-    }
-}
-
 /// Returns the path of a local journal that still needs migrating: it has events, while the
 /// configured database has none.
 ///
@@ -221,21 +180,6 @@ fn has_events(journal: &dyn JournalStore) -> Result<bool, StoreError> {
     Ok(has_any)
 }
 
-/// Reads all messages stored by the gateway's peer-to-peer node. They include copies of the bank's
-/// signed records, which can outlive a lost journal.
-fn read_node_store(home: &Home) -> Result<Vec<Vec<u8>>, StoreError> {
-    let mut items = Vec::new();
-    if home.store().is_dir() {
-        let (store, _) = Store::open(&home.store(), StoreOptions::default())?;
-        for subject in store.subjects() {
-            // No filtering is needed: the rebuild skips stored values that are not protocol
-            // messages.
-            items.extend(store.values(&subject?)?.into_iter().map(|(_, value)| value));
-        }
-    }
-    Ok(items)
-}
-
 /// Rebuilds the ledger on top of any existing journal. The sources are signed messages collected
 /// from peers (`items`), those stored by the gateway's own peer-to-peer node, and the `accounts`
 /// export.
@@ -250,7 +194,7 @@ pub fn from_records(
     run: Run,
 ) -> Result<RebuildReport, RebuildError> {
     let loaded = keys::load_with(home, &settings.access)?;
-    let target = Target::open(home, settings, loaded.number)?;
+    let target = Target::open(home, settings, loaded.number, run)?;
     items.append(&mut read_node_store(home)?);
     let mut bank = target.load()?;
     let mut accounts = accounts.clone();
@@ -302,9 +246,25 @@ pub fn from_records(
     let Rebuilt { mut outputs, missing } = rebuilt;
     unit.events.append(&mut outputs.events);
     unit.records.append(&mut outputs.records);
+    let failed = accounts
+        .operations
+        .iter()
+        .filter(|it| missing.contains(&Missing::Operation(it.reference)))
+        .map(|it| (it.reference, it))
+        .collect();
+    let missing_in_words: Vec<_> =
+        missing.iter().map(|it| describe_missing(it, &bank, &failed)).collect();
+    let mut open_tasks = Vec::new();
+    for (missing, description) in missing.iter().zip(&missing_in_words) {
+        let operation = if let Missing::Operation(it) = missing { failed.get(it) } else { None };
+        open_tasks.extend(Task::of_missing(&bank, (missing, description), operation.copied()));
+    }
+    let mut deferred = tasks::deferred(&*target.db)?;
+    deferred.extend(open_tasks.iter().filter_map(Task::deferred_reference));
     let mut stale = None;
     for file in &files {
-        let found = stale_journal::find(file, &bank, is_old).map_err(read_failed(file))?;
+        let found =
+            stale_journal::find(file, (&bank, &deferred), is_old).map_err(read_failed(file))?;
         stale = stale.or(found);
     }
     // If the journal lost events that a gateway saw committed, the online payments among them
@@ -322,6 +282,12 @@ pub fn from_records(
             let (went_on, first, last) = (begun.at, known + 1, bank.events());
             Recovery { first, last, since: known_until.unwrap_or(went_on), resumed_at: went_on }
         });
+        // These come first: a repeated rebuild no longer knows that the books were old.
+        if let Some(until) = known_until {
+            tasks::cancel_pending(&*target.db, Clock::system().now())?;
+            open_tasks.extend(tasks::checklist(&bank, settings, until));
+        }
+        tasks::save(&*target.db, &open_tasks)?;
         target.append(known, &unit, recovery.as_ref())?;
         notes::close_days(&*target.db, &days)?;
         target.db.name(&rows)?;
@@ -330,15 +296,14 @@ pub fn from_records(
         projection::reset(&*target.db)?;
         restore_standings(&bank, &*target.journal, &*target.db)?;
         stale_marker::save(&*target.db, stale.as_ref())?;
+        let open = TASKS.all(&*target.db)?.len() + bank.rebuild_debts().len();
+        let remaining = stale.iter().map(|stale| format!("The bank is stopped: {stale}"));
+        let remaining = remaining.chain((open > 0).then(|| format!("Open tasks: {open}")));
+        let (made, until) =
+            ((Method::Rebuild, Clock::system().micros()), known_until.unwrap_or(since));
+        tasks::log(&*target.db, made, until, &Vec::from_iter(remaining))?;
         target.dir.as_deref().map_or(Ok(()), restore_detection::mark)?;
     }
-    let failed = accounts
-        .operations
-        .iter()
-        .filter(|it| missing.contains(&Missing::Operation(it.reference)))
-        .map(|it| (it.reference, it))
-        .collect();
-    let missing_in_words = missing.iter().map(|it| describe_missing(it, &bank, &failed)).collect();
     let (events, head) = (bank.events(), bank.journal_head());
     let frozen_holds = frozen_holds(&bank, &*target.db)?;
     Ok(RebuildReport {
@@ -436,7 +401,7 @@ fn restore_standings(
 /// # Errors
 /// See [`RebuildError`].
 pub fn mark_restored(home: &Home, settings: &Settings) -> Result<(), RebuildError> {
-    let target = Target::open(home, settings, keys::number(home)?)?;
+    let target = Target::open(home, settings, keys::number(home)?, Run::Real)?;
     let mut bank = target.load()?;
     let (known, since) = (bank.events(), bank.decided_at());
     let events = vec![bank.stop_as_restored(Clock::system().now(), since)];
@@ -448,7 +413,7 @@ pub fn mark_restored(home: &Home, settings: &Settings) -> Result<(), RebuildErro
 /// # Errors
 /// See [`RebuildError`].
 pub fn backup(home: &Home, settings: &Settings, file: &Path) -> Result<u64, RebuildError> {
-    let target = Target::open(home, settings, keys::number(home)?)?;
+    let target = Target::open(home, settings, keys::number(home)?, Run::Dry)?;
     let (journal, of) = (&*target.journal, (target.network.id(), target.number));
     let last = Backup::begin(file, journal)?.catch_up(journal)?.finish(of, journal, &*target.db)?;
     let synced = fs::File::open(file).and_then(|file| file.sync_all());
@@ -483,7 +448,7 @@ pub fn from_backup(
         }
         move_journal_aside(home, settings, was_interrupted)?;
         let books = from_journal(home, settings, &folder, run)?;
-        let target = Target::open(home, settings, of.1)?;
+        let target = Target::open(home, settings, of.1, run)?;
         let mut bank = target.load()?;
         let (known, since) = (bank.events(), bank.decided_at());
         let events = vec![bank.stop_as_restored(Clock::system().now(), since)];
@@ -503,7 +468,7 @@ pub fn from_backup(
 /// # Errors
 /// See [`RebuildError`].
 pub fn restore_database(home: &Home, settings: &Settings, file: &Path) -> Result<(), RebuildError> {
-    let target = Target::open(home, settings, keys::number(home)?)?;
+    let target = Target::open(home, settings, keys::number(home)?, Run::Real)?;
     let bank = target.load()?;
     let of = (target.network.id(), target.number);
     let from = backup::open_database(file, home.dir(), of);
@@ -512,6 +477,7 @@ pub fn restore_database(home: &Home, settings: &Settings, file: &Path) -> Result
     // The backup may contain credentials revoked since. Have the journal's revocations reapplied,
     // even if the copy failed partway.
     projection::reset(&*target.db)?;
+    tasks::cancel_pending(&*target.db, Clock::system().now())?;
     Ok(copied?)
 }
 
@@ -522,20 +488,16 @@ fn move_journal_aside(home: &Home, settings: &Settings, is_part: bool) -> Result
     if settings.store() != JournalLocation::Directory || !dir.is_dir() {
         return Ok(());
     }
-    let held = Target::open(home, settings, keys::number(home)?)?.load()?;
+    let held = Target::open(home, settings, keys::number(home)?, Run::Real)?.load()?;
     if !is_part && !held.customers().is_empty() {
         return Err(RebuildError::Occupied(held.events()));
     }
     let aside = home.dir().join("journal.before");
     let moved = if aside.exists() { fs::remove_dir_all(&aside) } else { Ok(()) };
+    // The mirror has just been found to hold the same as this journal.
+    let moved = moved.and_then(|()| settings.mirror().map_or(Ok(()), mirror::delete));
     let moved = moved.and_then(|()| fs::rename(&dir, &aside));
     moved.map_err(|error| HomeError::Io { path: aside, error }.into())
-}
-
-fn random() -> Result<[u8; 32], RebuildError> {
-    let mut bytes = [0; 32];
-    let filled = getrandom::fill(&mut bytes);
-    filled.map(|()| bytes).map_err(|error| RebuildError::Random(error.to_string()))
 }
 
 /// Builds customer database rows for accounts whose names were lost, with a device id or the
@@ -588,7 +550,7 @@ pub fn from_journal(
     if !from.is_dir() {
         return Err(RebuildError::NoJournal(from));
     }
-    let target = Target::open(home, settings, number)?;
+    let target = Target::open(home, settings, number, run)?;
     let held = target.load()?.events();
     if held > 0 {
         return Err(RebuildError::Occupied(held));

@@ -8,9 +8,9 @@ use crate::storage::journal::{JournalStore, StoreError};
 use crate::storage::stale_marker::{LOST_SUFFIX, StaleJournal};
 use hundi_journal::bank::Bank;
 use hundi_journal::fault::{Fault, SkippedNumbers};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
-use std::io::{self, BufRead, BufReader, ErrorKind, Seek};
+use std::io::{self, BufRead, BufReader, ErrorKind, Read, Seek};
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
@@ -37,10 +37,23 @@ pub(crate) fn with_rotated_copies(file: &Path) -> io::Result<Vec<PathBuf>> {
             found.push(file.with_file_name(&other));
         }
     }
-    found.retain(|it| it.is_file());
+    found.retain(|it| it.is_file() && !is_database(it));
     found.sort();
     Ok(found)
 }
+
+/// Whether a file belongs to a SQLite database, such as a mirror named `operations.mirror`. One in
+/// use is told by its name, because closing it would release this process's locks on it.
+fn is_database(file: &Path) -> bool {
+    let (name, mut header) = (file.to_string_lossy(), [0; 6]);
+    ["-wal", "-shm", ".part"].iter().any(|suffix| name.ends_with(suffix))
+        || Path::new(&format!("{name}-wal")).exists()
+        || File::open(file).and_then(|mut it| it.read_exact(&mut header)).is_ok()
+            && header == *b"SQLite"
+}
+
+/// The bank, and the references of operations that a rebuild has left as tasks.
+pub(crate) type Known<'a> = (&'a Bank, &'a BTreeSet<[u8; 16]>);
 
 /// Result of comparing one recovery log (operations file) with the journal.
 #[derive(Debug, Default)]
@@ -52,11 +65,11 @@ struct Comparison {
 }
 
 /// Returns whether the journal contains the change that a line of the recovery log describes.
-fn journal_contains(bank: &Bank, content: &LineContent) -> bool {
+fn journal_contains((bank, deferred): Known<'_>, content: &LineContent) -> bool {
     match content {
-        LineContent::Moved(moved) => moved
-            .reference()
-            .is_some_and(|it| bank.past().operation(&bank.network().id(), it).is_some()),
+        LineContent::Moved(moved) => moved.reference().is_some_and(|it| {
+            deferred.contains(&it) || bank.past().operation(&bank.network().id(), it).is_some()
+        }),
         LineContent::Recorded { record } => {
             bank.past().record(&bank.network().id(), record.0.id()).is_some()
         }
@@ -70,11 +83,11 @@ fn journal_contains(bank: &Bank, content: &LineContent) -> bool {
 ///
 /// If the journal contains the change on the log's last line, earlier lines are not checked: they
 /// were either applied or already reported as missing by `rebuild`.
-fn compare(file: &Path, bank: &Bank) -> io::Result<Option<Comparison>> {
+fn compare(file: &Path, known @ (bank, _): Known<'_>) -> io::Result<Option<Comparison>> {
     let mut compared = Comparison::default();
     let mut opened = File::open(file)?;
     if let Some(Ok(last)) = last_line(&mut opened)?.1
-        && journal_contains(bank, &last.said)
+        && journal_contains(known, &last.said)
     {
         return Ok(Some(Comparison { overlaps: true, ..compared }));
     }
@@ -82,7 +95,7 @@ fn compare(file: &Path, bank: &Bank) -> io::Result<Option<Comparison>> {
     for line in BufReader::new(opened).split(b'\n') {
         // Skip unparsable lines: a concurrent writer may not have finished the last one.
         let Ok(Line { said: content, .. }) = serde_json::from_slice(&line?) else { continue };
-        if journal_contains(bank, &content) {
+        if journal_contains(known, &content) {
             compared.overlaps = true;
             continue;
         }
@@ -109,18 +122,22 @@ fn compare(file: &Path, bank: &Bank) -> io::Result<Option<Comparison>> {
 /// Returns whether a recovery log (operations file) was written from this journal or a later state
 /// of it.
 pub(crate) fn belongs_to_bank(file: &Path, bank: &Bank) -> io::Result<bool> {
-    Ok(compare(file, bank)?.is_some())
+    Ok(compare(file, (bank, &BTreeSet::new()))?.is_some())
 }
 
 /// Finds changes that are in a recovery log or its rotated copies but not in the journal.
 ///
 /// `is_old` means that the journal was restored. It is then also reported as stale if the log is
 /// missing or empty, since the lost log may have held newer changes.
-pub(crate) fn find(file: &Path, bank: &Bank, is_old: bool) -> io::Result<Option<StaleJournal>> {
+pub(crate) fn find(
+    file: &Path,
+    known @ (bank, _): Known<'_>,
+    is_old: bool,
+) -> io::Result<Option<StaleJournal>> {
     let (mut stale, mut missing) = (StaleJournal::default(), BTreeMap::new());
     let mut is_there = false;
     for path in with_rotated_copies(file)? {
-        let Some(compared) = compare(&path, bank)? else { continue };
+        let Some(compared) = compare(&path, known)? else { continue };
         is_there |= compared.overlaps;
         if !compared.missing.is_empty() {
             stale.files.push(path);

@@ -24,7 +24,7 @@ use super::payments::{
 use super::posting::{holds, kill_switches};
 use super::reports::{auditor_workbook, consents, journal, reconciliation, settlements, views};
 use super::risk;
-use super::system::{clock, crashes, resume, status, upgrade};
+use super::system::{clock, crashes, restores, resume, status, upgrade};
 use super::vouchers::{self, customer_issued};
 use super::{external, mandates, plugins};
 use crate::dto::staff::Role::Reviewer;
@@ -96,6 +96,7 @@ pub(crate) static ADMIN_COMMANDS: LazyLock<Vec<Command>> = LazyLock::new(|| {
             vec![
                 clock::commands(),
                 crashes::commands(),
+                restores::commands(),
                 resume::commands(),
                 status::commands(),
                 upgrade::commands(),

@@ -3,6 +3,8 @@
 
 pub(crate) mod clock;
 pub(crate) mod crashes;
+mod protection;
+pub(crate) mod restores;
 pub(crate) mod resume;
 pub(crate) mod sandbox;
 pub(crate) mod status;

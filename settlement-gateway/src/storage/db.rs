@@ -62,7 +62,7 @@ pub(crate) mod tills;
 pub(crate) mod villages;
 pub(crate) mod vouchers;
 
-use super::journal::{AccountRow, StoreError};
+use super::journal::{AccountRow, JournalStore, StoreError};
 pub use copying::copy;
 pub(crate) use copying::copy_all;
 use hundi_api::people::Contact;
@@ -207,6 +207,15 @@ pub trait Database: Rows + Debug + Send + Sync {
         let rows = self.select(&(sql::CONTACTS, vec![customer.0.into()]))?;
         Ok(rows.into_iter().filter_map(read).collect())
     }
+
+    /// Removes deleted rows from the backend's files, after an erasure. Returns false if that must
+    /// be retried. A database server does it by itself.
+    ///
+    /// # Errors
+    /// See [`StoreError`].
+    fn purge_deleted(&self) -> Result<bool, StoreError> {
+        Ok(true)
+    }
 }
 
 /// Returns the alphabetically first and last currency of all accounts, or an empty list if there
@@ -214,6 +223,18 @@ pub trait Database: Rows + Debug + Send + Sync {
 pub(crate) fn currency_bounds(db: &dyn Database) -> Result<Vec<Currency>, StoreError> {
     let rows = db.select(&(sql::CURRENCY_BOUNDS, Vec::new()))?.into_iter();
     Ok(rows.filter_map(|mut row| Some(AccountRow::read(&row.blob()?)?.currency)).collect())
+}
+
+/// Reads the PostgreSQL server's clock, in Unix seconds. Returns `None` for the embedded stores.
+pub(crate) fn server_time(
+    journal: &dyn JournalStore,
+    db: &dyn Database,
+) -> Result<Option<u64>, StoreError> {
+    if !journal.is_shared() {
+        return Ok(None);
+    }
+    let now = "SELECT CAST(extract(epoch FROM clock_timestamp()) AS BIGINT)";
+    Ok(db.select(&(now, Vec::new()))?.pop().and_then(|mut row| row.number()))
 }
 
 /// Turns a missing-table error into the default value. Until the operator has run `migrate`, such

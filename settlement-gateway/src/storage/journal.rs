@@ -17,6 +17,7 @@ mod lock_timer;
 pub mod postgres;
 pub(crate) mod restore_detection;
 
+pub(crate) use location::open_mirrored;
 pub use location::{JournalAndDb, JournalLocation, open, open_with_db};
 pub use lock_timer::{LockPhase, LockTimes};
 
@@ -291,8 +292,8 @@ pub trait JournalStore: Archive + Debug + Send + Sync {
         format::check(format)
     }
 
-    /// Probes a remote store for free disk space. Does nothing for a local store, whose disk can be
-    /// checked directly.
+    /// Probes a remote store for free disk space. A local store, whose disk can be checked directly,
+    /// checks its mirror instead, and reattaches it after an outage.
     ///
     /// # Errors
     /// Fails if the store is full or unreachable.

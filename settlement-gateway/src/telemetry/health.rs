@@ -93,9 +93,9 @@ struct HealthState {
 }
 
 impl HealthState {
-    fn update_from(&mut self, bank: &Bank, now: u64) {
+    fn update_from(&mut self, bank: &Bank, clock: &Clock) {
         self.stopped = bank.fault().is_some();
-        self.clock_doubted = clock::is_suspect(bank, now);
+        self.clock_doubted = clock::is_suspect(bank, clock);
         self.events = bank.events();
         self.epoch = bank.epoch();
     }
@@ -228,7 +228,7 @@ impl Monitor {
         self.account_numbers.reset(bank.customers().keys());
         let mut state = self.lock_state();
         (state.tally, state.commit_since, state.store_failed) = (tally, None, false);
-        state.update_from(bank, self.clock.now());
+        state.update_from(bank, &self.clock);
     }
 
     /// Returns the settlement statistics, such as payment counts by outcome, over all processed
@@ -243,7 +243,7 @@ impl Monitor {
     pub(crate) fn apply_events(&self, events: &[Event], bank: &Bank) {
         let mut state = self.lock_state();
         state.tally.follow(events, bank);
-        state.update_from(bank, self.clock.now());
+        state.update_from(bank, &self.clock);
         self.renewals.apply_events(events);
         self.account_numbers.apply_events(events);
         if !events.is_empty() {

@@ -18,7 +18,8 @@ pub(crate) const JOURNAL: &str = "journal";
 pub(crate) const CUSTOMER_DB: &str = "register";
 pub(crate) const NODE: &str = "node";
 pub(crate) const OPERATIONS_FILE: &str = "operations_file";
-pub(crate) const STORES: [&str; 4] = [JOURNAL, CUSTOMER_DB, NODE, OPERATIONS_FILE];
+pub(crate) const MIRROR: &str = "mirror";
+pub(crate) const STORES: [&str; 5] = [JOURNAL, CUSTOMER_DB, NODE, OPERATIONS_FILE, MIRROR];
 
 /// A store monitored by free disk space: the embedded journal, the peer-to-peer node's store or the
 /// disaster recovery log.
@@ -35,11 +36,13 @@ pub(crate) fn local_stores(
     journal: Option<PathBuf>,
     node: PathBuf,
     operations_file: Option<PathBuf>,
+    mirror: Option<PathBuf>,
 ) -> Vec<LocalStore> {
     let all = [
         (JOURNAL, journal, FREE_BYTES_MIN),
         (NODE, Some(node), FREE_BYTES_MIN),
         (OPERATIONS_FILE, operations_file, OPERATIONS_FREE_BYTES_MIN),
+        (MIRROR, mirror, FREE_BYTES_MIN),
     ];
     let local = |(store, path, needs): (_, Option<_>, _)| {
         Some(LocalStore { store, path: path?, free_bytes_min: needs })
@@ -78,10 +81,11 @@ impl WriteHealth {
         self.free_space().filter(|(local, free)| *free < local.free_bytes_min)
     }
 
-    /// Returns whether the journal has enough disk space and no failed test write.
+    /// Returns whether the journal and its mirror have enough disk space and no failed test write.
     pub(crate) fn is_journal_writable(&self) -> bool {
-        let is_full = self.full_stores().any(|(local, _)| local.store == JOURNAL);
-        !is_full && !self.probe_errors().contains_key(JOURNAL)
+        let is_needed = |store: &str| [JOURNAL, MIRROR].contains(&store);
+        let is_full = self.full_stores().any(|(local, _)| is_needed(local.store));
+        !is_full && !self.probe_errors().keys().any(|store| is_needed(store))
     }
 
     /// Returns the unwritable stores, each with the reason.

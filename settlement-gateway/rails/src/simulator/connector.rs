@@ -62,6 +62,7 @@ impl Dialect for Connector {
         let id = format!("msg_{}_{}", record.id, data["status"].as_str().unwrap_or_default());
         let mut webhook = json_webhook(&json!({ "type": "payment.updated", "data": data }));
         // The receiver compares the timestamp with real time.
+        #[expect(clippy::disallowed_methods, reason = "the provider's own clock")]
         let now = jiff::Timestamp::now().as_second();
         let signer = standardwebhooks::Webhook::new(secret);
         let signature = signer.and_then(|it| it.sign(&id, now, &webhook.body)).unwrap_or_default();

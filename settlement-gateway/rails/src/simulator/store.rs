@@ -59,6 +59,7 @@ impl Store {
         Self {
             url,
             webhook_url: None,
+            #[expect(clippy::disallowed_methods, reason = "the provider's own clock")]
             clock: Box::new(|| jiff::Timestamp::now().as_second().unsigned_abs()),
             records: Vec::new(),
             checkouts: Vec::new(),

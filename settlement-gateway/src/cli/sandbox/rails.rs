@@ -47,6 +47,7 @@ impl Simulators {
             file = file.replace(&format!("${name}"), &simulator.url());
             all.push(simulator);
         }
+        #[expect(clippy::disallowed_methods, reason = "the date of a demo rate sheet")]
         let today = jiff::Timestamp::now().strftime("%F");
         let rates =
             RATES.map(|(currency, rate)| format!("{today},USD,{currency},{rate}\n")).concat();

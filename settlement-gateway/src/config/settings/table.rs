@@ -346,6 +346,13 @@ pub const KEYS: [Key; 44] = [
 
 pub(super) const MORE_KEYS: &[Key] = &[
     Key {
+        name: "mirror",
+        allowed: "none, or the path of a file on another disk",
+        set: |it, text| {
+            (!text.is_empty()).then(|| it.mirror = (text != "none").then(|| text.into()))
+        },
+    },
+    Key {
         name: "full_sync",
         allowed: "listed, customers or anybody",
         set: |it, text| {

@@ -94,7 +94,7 @@ pub(super) fn render_error(Error { status, code, detail, params }: Error) -> Res
         409 | 422 => StatusCode::BAD_REQUEST,
         _ => status,
     };
-    let now = u64::try_from(jiff::Timestamp::now().as_second()).unwrap_or_default();
+    let now = crate::base::clock::Clock::system().now();
     merge(&mut body, json!({ "success": false, "message": detail, "timestamp": time(now) }));
     merge(&mut body, params);
     (status, Json(body)).into_response()

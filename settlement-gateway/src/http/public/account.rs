@@ -87,7 +87,7 @@ async fn authenticate_enrolled(
     if device_request.verify(&signature).is_err() {
         return Err(unknown("this was signed by another device, or for another address"));
     }
-    if !device_request.is_fresh(public.app.clock.now()) {
+    if !device_request.is_fresh(public.app.clock.for_devices().now()) {
         return Err(unknown("this request has expired: try again"));
     }
     let stored = public.app.bank.ask(move |bank| {

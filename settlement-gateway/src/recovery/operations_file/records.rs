@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 /// Minimum interval between rewrites of the backup copy of the bank's signed records.
-const MIN_INTERVAL: Duration = Duration::from_secs(20);
+const MIN_INTERVAL: Duration = Duration::from_secs(2);
 /// The pause between rewrites of the signed records' backup is at least this multiple of the last
 /// rewrite's duration, so that at most 2% of the time is spent writing it.
 const INTERVAL_FACTOR: u32 = 50;

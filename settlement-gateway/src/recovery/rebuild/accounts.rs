@@ -432,7 +432,7 @@ impl ExportedOperation {
         (self.currency.clone(), self.amount_minor)
     }
 
-    fn operation(&self, number: BankNumber) -> Result<Operation, AccountsError> {
+    pub(crate) fn operation(&self, number: BankNumber) -> Result<Operation, AccountsError> {
         let incomplete = || AccountsError::Incomplete(self.reference.clone());
         let account = || customer(self.account.as_deref().ok_or_else(incomplete)?);
         let bank = || self.bank.map(BankNumber).ok_or_else(incomplete);

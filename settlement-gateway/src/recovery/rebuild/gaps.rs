@@ -1,10 +1,11 @@
 //! Restore gap report: lists the data that is still missing after a restore.
 
-use super::{RebuildError, Target, frozen_holds};
+use super::{RebuildError, Run, Target, frozen_holds};
 use crate::base::display_name::is_placeholder;
 use crate::config::settings::Settings;
 use crate::keys;
 use crate::recovery::operations_file::{Line, last_line};
+use crate::recovery::tasks::TASKS;
 use hundi_journal::account::CustomerId;
 use hundi_journal::hold::EscrowId;
 use hundi_ledger::money::Currency;
@@ -23,6 +24,8 @@ pub struct Gaps {
     /// Reserved funds (holds) that are frozen because their release conditions were lost; see
     /// [`super::Books::frozen_holds`].
     pub frozen_holds: Vec<(CustomerId, Currency, u64)>,
+    /// The open tasks that need a person.
+    pub tasks: Vec<String>,
 }
 
 /// Finds accounts and holds that are in the journal but lack details in the customer database.
@@ -30,14 +33,16 @@ pub struct Gaps {
 /// # Errors
 /// See [`RebuildError`].
 pub fn find(home: &Home, settings: &Settings) -> Result<Gaps, RebuildError> {
-    let target = Target::open(home, settings, keys::number(home)?)?;
+    let target = Target::open(home, settings, keys::number(home)?, Run::Dry)?;
     let bank = target.load()?;
     let rows = target.db.accounts()?.into_iter();
     let named: BTreeSet<_> =
         rows.filter(|(id, row)| !is_placeholder(id, &row.name)).map(|(id, _)| id).collect();
     let unnamed =
         bank.customers().keys().filter(|it| !named.contains(it) && EscrowId::of(it).is_none());
+    let manual = TASKS.all(&*target.db)?.into_iter().filter(|task| task.trigger.is_none());
     Ok(Gaps {
+        tasks: manual.map(|task| task.detail).collect(),
         unnamed: unnamed.copied().collect(),
         frozen_holds: frozen_holds(&bank, &*target.db)?,
     })

@@ -7,6 +7,7 @@ use crate::service::Service;
 use crate::service::error::Problem;
 use crate::storage::db::if_migrated;
 use crate::storage::db::recoveries::{self, Recovery};
+use hundi_journal::movements::Movement;
 use hundi_ledger::id::PublicKey;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -65,6 +66,15 @@ impl RecoveryHistory {
     pub(crate) fn is_resubmitted(&self, event: u64, (device, sequence): (&PublicKey, u32)) -> bool {
         self.times.first().is_some_and(|it| it.first <= event)
             && self.processed_until.get(device).is_some_and(|until| sequence < *until)
+    }
+
+    /// If a movement was posted again after a data loss, returns the start of the lost period.
+    pub(crate) fn lost_since(&self, movement: &Movement) -> Option<u64> {
+        let is_resubmitted = |(device, at)| self.is_resubmitted(movement.event, (&device, at));
+        if !self.is_rebuilt(movement.event) && !movement.entry.is_some_and(is_resubmitted) {
+            return None;
+        }
+        self.times.iter().rfind(|it| it.first <= movement.event).map(|it| it.since)
     }
 
     /// Returns the time of the recovery if `at` falls in a period whose journal events were lost.

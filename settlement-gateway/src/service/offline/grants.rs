@@ -52,6 +52,11 @@ async fn issue(Call { app, .. }: Call, body: IssueGrant) -> Result<IssuedGrant, 
     // A new device with a zero limit only receives payments, so enrol it without an offline
     // spending allowance (grant).
     if body.limit_minor > 0 || inputs.is_empty() {
+        if app.clock.is_doubted() {
+            let detail = "the gateway's clock has jumped, so no grant can be dated: correct it, or \
+                          try again in ten minutes";
+            return Err(Problem::unavailable(detail).with_code("clock-doubted"));
+        }
         integrity::check_unrestricted(&app, author.key).await?;
         supervised::check_no_guardian(&app, customer).await?;
         inputs.push(Input::IssueGrant { author: author.key, terms });

@@ -160,10 +160,7 @@ fn render(
         memo: names.memo(movement),
         slip: names.slip(movement),
         by_bank: matches!(movement.key, Key::Operation(reference) if names.by_bank.contains(&reference)),
-        recovered: recovered.is_rebuilt(movement.event)
-            || movement.entry.is_some_and(|(device, at)| {
-                recovered.is_resubmitted(movement.event, (&device, at))
-            }),
+        recovered: recovered.lost_since(movement).is_some(),
         refund_of: names.returned(movement).unwrap_or_default(),
         change_minor: saturating_i64(movement.change),
         balance_minor: saturating_i64(movement.balance),

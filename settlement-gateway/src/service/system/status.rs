@@ -1,6 +1,6 @@
 //! Gateway status and mesh peer management.
 
-use super::resume;
+use super::{protection, resume};
 use crate::base::clock::is_suspect;
 use crate::dto::staff::Role::Admin;
 use crate::dto::status::{Fault, FaultRecord, FullStatus, Mesh, Peers, Status};
@@ -36,9 +36,14 @@ async fn status(Call { app, .. }: Call) -> Result<FullStatus, Problem> {
         app.daemon.ask(|engine, _| (engine.status(), frozen_authors(engine))).await?;
     // The thread that owns the books answers only after committing earlier requests, so the
     // counters read after this query include those requests.
-    let time = app.clock.now();
+    let (time, clock) = (app.clock.raw().now(), app.clock.clone());
     let query = app.bank.ask(move |bank| {
-        (bank.checkpoint_due(), describe_fault(bank), is_suspect(bank, time), bank.bank_time(time))
+        (
+            bank.checkpoint_due(),
+            describe_fault(bank),
+            is_suspect(bank, &clock),
+            bank.bank_time(clock.now()),
+        )
     });
     let (due, fault, clock_doubted, bank_time) = query.await?;
     let HealthSnapshot { epoch, events, stopped, counts, .. } = app.monitor.snapshot();
@@ -77,7 +82,7 @@ async fn status(Call { app, .. }: Call) -> Result<FullStatus, Problem> {
         contested: counts.contested,
         returned: counts.returned,
     };
-    Ok(FullStatus { base, mesh: mesh(&app).await? })
+    Ok(FullStatus { base, mesh: mesh(&app).await?, protection: protection::describe(&app).await? })
 }
 
 pub(crate) async fn mesh(app: &Service) -> Result<Mesh, Problem> {

@@ -3,13 +3,14 @@
 use super::rows::{Columns, PAGE_ROWS, Rows, SqlStatement, Value, VisitPage};
 use super::{Database, migrations};
 use crate::storage::journal::StoreError;
+use crate::storage::mirror::{Mirror, Position};
 use hundi_node::home::HomeError;
 use rusqlite::types::{Null, ValueRef};
 use rusqlite::{Connection, Error, ToSql, TransactionBehavior};
 use std::fs::OpenOptions;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 /// Maximum wait for a lock held by another connection, such as a backup's.
@@ -19,7 +20,8 @@ const BUSY_TIMEOUT: Duration = Duration::from_secs(10);
 #[derive(Debug)]
 pub struct Sqlite {
     path: PathBuf,
-    connection: Mutex<Connection>,
+    connection: Arc<Mutex<Connection>>,
+    mirror: Option<Arc<Mirror>>,
 }
 
 impl Sqlite {
@@ -28,21 +30,18 @@ impl Sqlite {
     /// # Errors
     /// See [`StoreError`].
     pub fn open(path: &Path) -> Result<Self, StoreError> {
-        let made = OpenOptions::new().create(true).append(true).mode(0o600).open(path);
-        made.map_err(|error| StoreError::Refused {
+        create_private(path).map_err(|error| StoreError::Refused {
             place: path.display().to_string(),
             error: HomeError::Io { path: path.to_owned(), error }.to_string(),
         })?;
         let opened = Connection::open(path).and_then(|connection| {
-            connection.busy_timeout(BUSY_TIMEOUT)?;
-            // Acknowledged writes must survive a power failure.
-            connection.pragma_update(None, "journal_mode", "WAL")?;
-            connection.pragma_update(None, "synchronous", "FULL")?;
+            configure(&connection)?;
             connection.execute(migrations::TABLE, ())?;
             Ok(connection)
         });
         let connection = opened.map_err(|error| store_error(path, &error))?;
-        let db = Self { path: path.to_owned(), connection: Mutex::new(connection) };
+        let connection = Arc::new(Mutex::new(connection));
+        let db = Self { path: path.to_owned(), connection, mirror: None };
         db.migrate()?;
         Ok(db)
     }
@@ -54,6 +53,16 @@ impl Sqlite {
         let pragmas = "PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF";
         file.map_error(file.connection().execute_batch(pragmas))?;
         Ok(file)
+    }
+
+    /// Returns the connection, for [`Mirror::attach`].
+    pub(crate) fn shared_connection(&self) -> Arc<Mutex<Connection>> {
+        Arc::clone(&self.connection)
+    }
+
+    /// Makes every later change commit to `mirror` first.
+    pub(crate) fn with_mirror(self, mirror: Option<Arc<Mirror>>) -> Self {
+        Self { mirror, ..self }
     }
 
     fn migrate(&self) -> Result<(), StoreError> {
@@ -88,7 +97,7 @@ impl Sqlite {
     }
 
     fn connection(&self) -> MutexGuard<'_, Connection> {
-        self.connection.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.connection)
     }
 
     fn map_error<T>(&self, done: Result<T, Error>) -> Result<T, StoreError> {
@@ -96,7 +105,43 @@ impl Sqlite {
     }
 }
 
-fn store_error(path: &Path, error: &Error) -> StoreError {
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Creates an empty file with mode 0600, unless it exists.
+pub(crate) fn create_private(path: &Path) -> std::io::Result<()> {
+    OpenOptions::new().create(true).append(true).mode(0o600).open(path).map(drop)
+}
+
+/// Makes commits survive a power failure, and deletions overwrite the data.
+pub(crate) fn configure(connection: &Connection) -> Result<(), Error> {
+    connection.busy_timeout(BUSY_TIMEOUT)?;
+    connection.pragma_update(None, "journal_mode", "WAL")?;
+    connection.pragma_update(None, "synchronous", "FULL")?;
+    connection.pragma_update(None, "secure_delete", "ON")
+}
+
+/// Empties the write-ahead log, which holds earlier versions of rows. Returns false if a reader
+/// still needs it.
+pub(crate) fn truncate_log(connection: &Connection) -> Result<bool, Error> {
+    connection.busy_timeout(Duration::ZERO)?;
+    let is_busy = connection.query_row("PRAGMA wal_checkpoint(TRUNCATE)", (), |row| row.get(0));
+    connection.busy_timeout(BUSY_TIMEOUT).and(is_busy).map(|is_busy: bool| !is_busy)
+}
+
+/// Runs statements, and returns the number of rows that each one changed.
+pub(crate) fn execute(
+    connection: &Connection,
+    statements: &[(impl AsRef<str>, Vec<Value>)],
+) -> Result<Vec<u64>, Error> {
+    let changed = statements.iter().map(|(statement, params)| {
+        Ok(connection.prepare_cached(statement.as_ref())?.execute(&*parameters(params))? as u64)
+    });
+    changed.collect()
+}
+
+pub(crate) fn store_error(path: &Path, error: &Error) -> StoreError {
     StoreError::Refused { place: path.display().to_string(), error: error.to_string() }
 }
 
@@ -132,22 +177,28 @@ fn columns(row: &rusqlite::Row<'_>) -> Result<Columns, Error> {
 impl Rows for Sqlite {
     fn change(&self, statements: &[SqlStatement]) -> Result<Vec<u64>, StoreError> {
         let mut connection = self.connection();
-        let changed = connection.transaction().and_then(|all| {
-            let change = |(statement, params): &SqlStatement| {
-                let changed = all.prepare_cached(statement)?.execute(&*parameters(params))?;
-                Ok(changed as u64)
-            };
-            let changed = statements.iter().map(change).collect::<Result<Vec<u64>, Error>>()?;
-            all.commit().map(|()| changed)
-        });
-        self.map_error(changed)
+        let all = self.map_error(connection.transaction())?;
+        let changed = self.map_error(execute(&all, statements))?;
+        let position = match &self.mirror {
+            _ if changed.iter().all(|rows| *rows == 0) => None,
+            Some(mirror) => Some(mirror.commit_statements(statements, &changed)?),
+            None => self.map_error(Position::of_db(&all))?.and_then(Position::detached),
+        };
+        let committed = position.map_or(Ok(()), |it| it.save(&all)).and_then(|()| all.commit());
+        self.map_error(committed).map(|()| changed).inspect_err(|error| {
+            self.mirror.iter().for_each(|mirror| mirror.suspend(error));
+        })
     }
 
     fn select(&self, (statement, params): &SqlStatement) -> Result<Vec<Columns>, StoreError> {
         let connection = self.connection();
-        let found = connection
-            .prepare_cached(statement)
-            .and_then(|mut prepared| prepared.query_map(&*parameters(params), columns)?.collect());
+        let found = connection.prepare_cached(statement).and_then(|mut prepared| {
+            // A write from here would bypass the mirror.
+            if !prepared.readonly() {
+                return Err(Error::InvalidQuery);
+            }
+            prepared.query_map(&*parameters(params), columns)?.collect()
+        });
         self.map_error(found)
     }
 
@@ -164,7 +215,12 @@ impl Rows for Sqlite {
     }
 }
 
-impl Database for Sqlite {}
+impl Database for Sqlite {
+    fn purge_deleted(&self) -> Result<bool, StoreError> {
+        let is_purged = self.map_error(truncate_log(&self.connection()))?;
+        Ok(self.mirror.as_deref().map_or(Ok(true), Mirror::truncate_log)? && is_purged)
+    }
+}
 
 #[cfg(test)]
 mod tests {

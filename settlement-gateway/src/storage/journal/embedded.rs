@@ -15,6 +15,7 @@ use super::{
     decode_standing_or_skip, format,
 };
 use crate::base::bounds::BATCH_BYTES_MAX;
+use crate::storage::mirror::MirroredStore;
 use borsh::{BorshDeserialize, BorshSerialize};
 use chunks::{chunks, events_of};
 use hundi_journal::account::CustomerId;
@@ -32,12 +33,12 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use topics::TopicIndex;
 
 const EVENTS: &[u8] = b"events";
-const HEAD: &[u8] = b"head";
-const HEAD_KEY: &[u8] = b"number";
+pub(crate) const HEAD: &[u8] = b"head";
+pub(crate) const HEAD_KEY: &[u8] = b"number";
 const STAGED: &[u8] = b"staged";
 /// Prefix byte of a customer row stored temporarily during a commit too large for one batch. It
 /// tells such rows from the bank-signed records beside them, which never start with this byte.
@@ -76,7 +77,7 @@ impl Default for Options {
 
 /// The embedded storage engine for the journal.
 pub struct Embedded {
-    store: Store,
+    store: MirroredStore,
     opened: OpenReport,
     network: NetworkId,
     batch_bytes_max: usize,
@@ -120,6 +121,15 @@ impl Embedded {
     pub fn open_with(dir: &Path, network: NetworkId, options: Options) -> Result<Self, StoreError> {
         let Options { store, batch_bytes_max } = options;
         let (store, opened) = Store::open(dir, store)?;
+        let store = MirroredStore::new(Arc::new(store), None)?;
+        Self::with_store((store, opened), network, batch_bytes_max)
+    }
+
+    pub(super) fn with_store(
+        (store, opened): (MirroredStore, OpenReport),
+        network: NetworkId,
+        batch_bytes_max: usize,
+    ) -> Result<Self, StoreError> {
         tracing::info!(report = ?opened, "opened the journal store");
         let head = store.get(HEAD, HEAD_KEY)?.and_then(|bytes| number_of(&bytes)).unwrap_or(0);
         let topics = TopicIndex::open(&store)?;
@@ -349,6 +359,10 @@ impl JournalStore for Embedded {
         Ok(self.store.require_format(format)?)
     }
 
+    fn try_out(&self) -> Result<(), StoreError> {
+        self.store.repair_mirror()
+    }
+
     fn begin(&self, _known: u64) -> Result<Vec<Unit>, StoreError> {
         Ok(Vec::new())
     }
@@ -383,9 +397,13 @@ impl JournalStore for Embedded {
             // intact.
             let later = writes.split_off(staged);
             writes.extend(later.iter().enumerate().map(|(at, write)| stage(number, at, write)));
-            self.commit_in_parts(writes, self.batch_bytes_max)?;
-            self.store.commit(&[head_write])?;
-            self.unstage()?;
+            let committed = self.commit_in_parts(writes, self.batch_bytes_max);
+            let committed = committed.and_then(|()| self.store.commit(&[head_write]));
+            // Only opening the store cleans up a partial unit, so no error here may be transient.
+            committed.and_then(|()| self.unstage()).map_err(|error| match error {
+                StoreError::Away { place, error } => StoreError::Refused { place, error },
+                error => error,
+            })?;
         }
         *head = number;
         write(&self.chunks).extend(firsts);
@@ -572,7 +590,7 @@ fn stage(number: u64, at: usize, write: &Write) -> Write {
     }
 }
 
-fn size(write: &Write) -> usize {
+pub(crate) fn size(write: &Write) -> usize {
     WRITE_OVERHEAD_BYTES
         + match write {
             Write::Put { value, .. } => value.len(),
@@ -580,7 +598,7 @@ fn size(write: &Write) -> usize {
         }
 }
 
-fn number_of(bytes: &[u8]) -> Option<u64> {
+pub(crate) fn number_of(bytes: &[u8]) -> Option<u64> {
     bytes.first_chunk().map(|bytes| u64::from_be_bytes(*bytes))
 }
 

@@ -4,9 +4,12 @@
 use super::embedded::Embedded;
 use super::postgres::{self, Address, Postgres};
 use super::{JournalStore, StoreError};
+use crate::base::bounds::BATCH_BYTES_MAX;
 use crate::storage::db::Database;
 use crate::storage::db::sqlite::Sqlite;
+use crate::storage::mirror::{BankId, Mirror, MirrorError, MirroredStore};
 use hundi_ledger::id::NetworkId;
+use hundi_node::store::{Store, StoreOptions};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -57,18 +60,38 @@ pub fn open_with_db(
     network: NetworkId,
 ) -> Result<JournalAndDb, StoreError> {
     Ok(match place {
-        JournalLocation::Directory => {
-            let (journal, db) = (Embedded::open(dir, network)?, Sqlite::open(db)?);
-            // Migrate customer names, which the first release stored with the journal.
-            db.name(&journal.accounts()?)?;
-            journal.delete_accounts()?;
-            (Arc::new(journal), Arc::new(db))
-        }
+        JournalLocation::Directory => embedded(Embedded::open(dir, network)?, Sqlite::open(db)?)?,
         JournalLocation::Database { address, options } => {
             let both = Arc::new(Postgres::open(address, *options, network)?);
             (both.clone(), both)
         }
     })
+}
+
+/// Like [`open_with_db`], and commits every change of the embedded stores to `mirror` first.
+pub(crate) fn open_mirrored(
+    place: &JournalLocation,
+    (dir, db_path): (&Path, &Path),
+    mirror: Option<&Path>,
+    bank @ (network, _): BankId,
+) -> Result<JournalAndDb, MirrorError> {
+    let Some(mirror) = mirror.filter(|_| *place == JournalLocation::Directory) else {
+        return Ok(open_with_db(place, dir, db_path, network)?);
+    };
+    let (store, opened) = Store::open(dir, StoreOptions::default()).map_err(StoreError::from)?;
+    let (store, db) = (Arc::new(store), Sqlite::open(db_path)?);
+    let connection = (db_path, db.shared_connection());
+    let mirror = Some(Mirror::attach(mirror, bank, Arc::clone(&store), connection)?);
+    let store = MirroredStore::new(store, mirror.clone())?;
+    let journal = Embedded::with_store((store, opened), network, BATCH_BYTES_MAX)?;
+    Ok(embedded(journal, db.with_mirror(mirror))?)
+}
+
+fn embedded(journal: Embedded, db: Sqlite) -> Result<JournalAndDb, StoreError> {
+    // Migrate customer names, which the first release stored with the journal.
+    db.name(&journal.accounts()?)?;
+    journal.delete_accounts()?;
+    Ok((Arc::new(journal), Arc::new(db)))
 }
 
 #[cfg(test)]

@@ -218,10 +218,10 @@ pub(crate) async fn run(app: Arc<Service>) {
     let mut announced = None;
     loop {
         tokio::time::sleep(TICK).await;
-        let now = app.clock.now();
-        let week = due_week(&app, now);
+        let clock = app.clock.clone();
+        let week = due_week(&app, clock.now());
         if announced == Some(week)
-            || app.bank.ask(move |bank| is_suspect(bank, now)).await.unwrap_or(true)
+            || app.bank.ask(move |bank| is_suspect(bank, &clock)).await.unwrap_or(true)
         {
             continue;
         }

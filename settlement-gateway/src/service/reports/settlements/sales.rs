@@ -3,6 +3,7 @@
 use crate::base::payment_id::PaymentId;
 use crate::dto::orders::PaymentMethod;
 use crate::service::Service;
+use crate::service::accounts::recovered::RecoveryHistory;
 use crate::service::error::Problem;
 use crate::service::orders::tills;
 use crate::service::payments::phone_sales::PhoneFinder;
@@ -28,6 +29,8 @@ pub(super) struct Sale {
     pub(super) reference: Option<String>,
     pub(super) till: Option<[u8; 16]>,
     pub(super) method: &'static str,
+    /// When the order was paid, in Unix seconds.
+    paid_at: Option<u64>,
 }
 
 pub(super) async fn attribute(
@@ -36,14 +39,19 @@ pub(super) async fn attribute(
     movements: Vec<(Movement, Class)>,
 ) -> Result<Vec<Row>, Problem> {
     let (mut phones, db) = (PhoneFinder::new(app, account).await?, Arc::clone(&app.db));
+    let (recovered, zone) = (RecoveryHistory::load(app).await?, app.state.config.zone.clone());
     app.with_journal(move |journal| {
         let (own, mut rows) =
             (sibling_accounts(&*db, account)?, Vec::with_capacity(movements.len()));
         for (movement, class) in movements {
-            rows.push(Row {
-                sale: find_sale(&*db, &mut phones, &own, &movement, class)?,
-                movement,
-            });
+            // A sale that a rebuild posted again may already be in an earlier day's report.
+            let is_of_this_day = |sale: &Sale| {
+                let earliest =
+                    recovered.lost_since(&movement).map(|it| it.max(sale.paid_at.unwrap_or(0)));
+                earliest.is_none_or(|it| zone.day(it) >= zone.day(movement.at))
+            };
+            let sale = find_sale(&*db, &mut phones, &own, &movement, class)?.filter(is_of_this_day);
+            rows.push(Row { sale, movement });
         }
         journal.sound().map(|()| rows)
     })
@@ -79,6 +87,7 @@ fn find_sale(
             reference: details.reference,
             till: state.till,
             method,
+            paid_at: state.paid_at,
         }));
     }
     let till = phones.find(db, &payment, escrow)?.as_ref().map(tills::id_of_phone);
@@ -95,5 +104,5 @@ fn find_sale(
         }
         Ok(_) => "account",
     };
-    Ok(Some(Sale { payment, order: None, reference: None, till, method }))
+    Ok(Some(Sale { payment, order: None, reference: None, till, method, paid_at: None }))
 }

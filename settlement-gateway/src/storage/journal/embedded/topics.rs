@@ -6,9 +6,10 @@
 //! row, and only those keys and a small filter per block stay in memory.
 
 use crate::storage::journal::StoreError;
+use crate::storage::mirror::MirroredStore as Store;
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::codec;
-use hundi_node::store::{Store, Write};
+use hundi_node::store::Write;
 use std::collections::{BTreeSet, VecDeque};
 use std::mem;
 use std::sync::{Arc, OnceLock};
@@ -127,12 +128,12 @@ impl TopicIndex {
     ) -> Result<Self, StoreError> {
         let mut runs = self.0.clone();
         let mut next = runs.iter().map(|run| run.entry.id + 1).max().unwrap_or(0);
-        let mut writer = RunWriter::new(store, RunMeta { id: next, level: 0, last });
+        let mut writer = RunWriter::new(store, RunMeta { id: next, level: 0, last })?;
         rows.try_for_each(|row| writer.push(row))?;
         runs.push(writer.finish()?);
         while let Some((entry, from)) = next_merge(&runs) {
             next += 1;
-            let mut writer = RunWriter::new(store, RunMeta { id: next, ..entry });
+            let mut writer = RunWriter::new(store, RunMeta { id: next, ..entry })?;
             merge(store, &runs[from..], &mut writer)?;
             let merged = writer.finish()?;
             // The newest of the runs just merged was created inside this function. No reader or
@@ -271,9 +272,11 @@ struct RunWriter<'a> {
 }
 
 impl<'a> RunWriter<'a> {
-    fn new(store: &'a Store, entry: RunMeta) -> Self {
+    fn new(store: &'a Store, entry: RunMeta) -> Result<Self, StoreError> {
+        // An attempt that the mirror interrupted may have left blocks.
+        remove(store, &subject(entry.id))?;
         let run = Run::new(entry, Vec::new());
-        Self { store, run, rows: Vec::with_capacity(BLOCK_ROWS), writes: Vec::new() }
+        Ok(Self { store, run, rows: Vec::with_capacity(BLOCK_ROWS), writes: Vec::new() })
     }
 
     fn push(&mut self, row: Row) -> Result<(), StoreError> {
@@ -332,7 +335,12 @@ fn remove(store: &Store, subject: &[u8]) -> Result<(), StoreError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use hundi_node::store::StoreOptions;
+    use hundi_node::store::{self, StoreOptions};
+
+    fn open(dir: &std::path::Path) -> Store {
+        let (store, _) = store::Store::open(dir, StoreOptions::default()).unwrap();
+        Store::new(Arc::new(store), None).unwrap()
+    }
 
     /// Builds index rows for events `from..to`. Keys 0, 1 and 2 repeat often enough to span several
     /// storage blocks.
@@ -345,7 +353,7 @@ mod tests {
     #[test]
     fn a_filter_skips_only_absent_digests() {
         let dir = tempfile::tempdir().unwrap();
-        let (store, _) = Store::open(dir.path(), StoreOptions::default()).unwrap();
+        let store = open(dir.path());
         let even = (1..=100).map(|number| (2 * number, number));
         let topics = TopicIndex::default().with_rows(&store, even, 100).unwrap();
         for short in 2..=200 {
@@ -357,7 +365,7 @@ mod tests {
     #[test]
     fn what_is_found_is_what_was_there_however_runs_were_merged() {
         let dir = tempfile::tempdir().unwrap();
-        let (store, _) = Store::open(dir.path(), StoreOptions::default()).unwrap();
+        let store = open(dir.path());
         let mut topics = TopicIndex::open(&store).unwrap();
         let mut from = 1;
         for page in 0..23 {
@@ -373,7 +381,7 @@ mod tests {
         assert!(topics.0.len() < 3 * MERGE_FAN_IN, "{}", topics.0.len());
         // Reopening must delete an LSM run that was written but never added to the index's list of
         // runs.
-        let mut writer = RunWriter::new(&store, RunMeta { id: 99, level: 0, last: from });
+        let mut writer = RunWriter::new(&store, RunMeta { id: 99, level: 0, last: from }).unwrap();
         rows(from, from + 600).into_iter().for_each(|row| writer.push(row).unwrap());
         writer.finish().unwrap();
         let reopened = TopicIndex::open(&store).unwrap();

@@ -1,0 +1,45 @@
+//! How the books are protected against the loss of a disk, and what remains to do after a restore.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// What a restore would recover after the loss of the disk that holds the books.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct Protection {
+    /// `mirror`, `synchronous_replication`, `wal_archive` or `none`.
+    pub kind: String,
+    /// The mirror's file.
+    pub mirror: Option<String>,
+    /// The seconds of acknowledged changes that can be lost, excluding upload time. Null if there
+    /// is no bound.
+    pub loss_window_s: Option<u64>,
+    /// What weakens the protection, each with its remedy.
+    pub warnings: Vec<String>,
+}
+
+/// Something that remains to do after a rebuild.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct RestoreTask {
+    /// The ID with which staff close the task. Null for a debt, which ends when it is repaid.
+    pub id: Option<String>,
+    /// `manual`, `debt`, `payments` or `operation`.
+    pub kind: String,
+    /// `needs_action`, or `waiting` if the task can end by itself.
+    pub status: String,
+    /// What is missing, and what to do.
+    pub detail: String,
+    /// The account that owes a debt.
+    pub account: Option<String>,
+}
+
+/// The open tasks, those for staff first.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct RestoreTasks {
+    /// At most 1,000 tasks.
+    pub tasks: Vec<RestoreTask>,
+    /// The number of all open tasks.
+    pub total: u64,
+}

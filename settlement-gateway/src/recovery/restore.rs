@@ -1,0 +1,273 @@
+//! Exact restore. The stores come from the mirror, or from PostgreSQL's own recovery, in a state
+//! that a power cut could have left. They are audited, and the bank resumes unless something shows
+//! that later changes existed. Nothing is inferred: that is left to [`super::rebuild`].
+
+use super::operations_file::records;
+use super::rebuild::{RebuildError, Run, UNPACKED};
+use super::target::{Target, random, read_node_store};
+use super::tasks::{self, Method};
+use super::{stale_journal, verify};
+use crate::bank::high_water::HighWater;
+use crate::base::clock::Clock;
+use crate::config::settings::Settings;
+use crate::keys::{self, SETTINGS_FILE};
+use crate::storage::db::server_time;
+use crate::storage::journal::{JournalLocation, Unit, restore_detection};
+use crate::storage::mirror::{self, MirrorError, Positions};
+use crate::storage::paths::{DB_FILE_NAME, db_file, journal_dir};
+use crate::storage::stale_marker;
+use hundi_journal::bank::Bank;
+use hundi_journal::input::{Input, Keys};
+use hundi_journal::limits::ITEMS_PER_SUBMISSION_MAX;
+use hundi_ledger::id::{BankNumber, Hash};
+use hundi_ledger::record::item::Item;
+use hundi_node::home::{Home, HomeError};
+use hundi_node::store::{Store, StoreOptions};
+use rusqlite::{Connection, OpenFlags};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::{fs, io};
+
+/// Folder into which the stores are copied. It is renamed to [`UNPACKED`], which keeps a gateway
+/// from starting, once the data directory begins to change.
+const STAGING: &str = "restoring";
+const JOURNAL: &str = "journal";
+
+/// The outcome of a restore.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct RestoreReport {
+    /// The mirror that was restored; `None` for PostgreSQL.
+    pub mirror: Option<PathBuf>,
+    /// Number of the last restored event.
+    pub events: u64,
+    /// The journal's hash after that event.
+    pub head: Hash,
+    /// That event's time, in Unix seconds.
+    pub last_event_at: u64,
+    /// What the audit found wrong.
+    pub findings: Vec<String>,
+    /// Why the bank stays stopped, and what to do. `None` if the restore is complete.
+    pub stopped: Option<String>,
+    /// The folder with the stores that the data directory held before.
+    pub set_aside: Option<PathBuf>,
+}
+
+/// Restores the bank from `file`, from its configured mirror, or in its recovered PostgreSQL
+/// database. A dry run audits the same state, and changes nothing.
+///
+/// # Errors
+/// See [`RebuildError`]. An interrupted restore can be repeated.
+pub fn restore(
+    home: &Home,
+    settings: &Settings,
+    file: Option<&Path>,
+    (run, clock): (Run, &Clock),
+) -> Result<RestoreReport, RebuildError> {
+    let loaded = keys::load_with(home, &settings.access)?;
+    // This also fails early if a gateway is running here.
+    let mut signed = if run == Run::Real { read_node_store(home)? } else { Vec::new() };
+    if let Some(path) = settings.operations_file() {
+        signed.extend(records::read(path).map_err(failed_at(path))?);
+    }
+    let restore =
+        Restore { home, settings, run, clock: clock.guarded(), keys: loaded.keys, signed };
+    if settings.store() != JournalLocation::Directory {
+        if let Some(file) = file {
+            return Err(refusal(
+                file,
+                "`store` is PostgreSQL: recover it with pgBackRest, then run `restore` without a file",
+            ));
+        }
+        return restore.resume(&Target::open(home, settings, loaded.number, run)?);
+    }
+    let no_mirror = "no `mirror` is set: name its file, as in `restore FILE`. Without a mirror, use \
+                     `rebuild --from-backup FILE`";
+    let source = file.or(settings.mirror());
+    let source = source.ok_or_else(|| refusal(&home.dir().join(SETTINGS_FILE), no_mirror))?;
+    let own = settings.mirror().filter(|own| own.exists() && run == Run::Real);
+    if let Some(own) = own.filter(|own| own.canonicalize().ok() != source.canonicalize().ok()) {
+        return Err(refusal(
+            own,
+            "the settings name this other mirror: restore from it, or move it aside",
+        ));
+    }
+    let staging = home.dir().join(STAGING);
+    remove_folder(&staging).and_then(|()| fs::create_dir(&staging)).map_err(failed_at(&staging))?;
+    let restored = restore.copy_and_resume((source, own), &staging, loaded.number);
+    remove_folder(&staging).map_err(failed_at(&staging))?;
+    restored.map(|report| RestoreReport { mirror: Some(source.to_owned()), ..report })
+}
+
+struct Restore<'a> {
+    home: &'a Home,
+    settings: &'a Settings,
+    run: Run,
+    clock: Clock,
+    keys: Keys,
+    /// Copies of the bank's signed records from outside the journal, among other values.
+    signed: Vec<Vec<u8>>,
+}
+
+impl Restore<'_> {
+    /// `own` is the source if it stays the bank's mirror.
+    fn copy_and_resume(
+        &self,
+        (source, own): (&Path, Option<&Path>),
+        staging: &Path,
+        number: BankNumber,
+    ) -> Result<RestoreReport, RebuildError> {
+        let (home, network) = (self.home, self.home.network()?);
+        let (journal, db) = (staging.join(JOURNAL), staging.join(DB_FILE_NAME));
+        let extracted = mirror::extract(source, (network.id(), number), (&journal, &db));
+        let extracted = extracted.map_err(MirrorError::widen::<RebuildError>)?;
+        let open = |journal: &Path, db: &Path| {
+            Target::open_at(&JournalLocation::Directory, (journal, db), own, (network, number))
+        };
+        if self.run == Run::Dry {
+            return self.resume(&open(&journal, &db)?);
+        }
+        if current_positions(home).is_some_and(|it| it.is_ahead_of(&extracted.positions())) {
+            let why = "the data directory is newer than this mirror. To go back to the mirror, move \
+                       the `journal` folder aside";
+            return Err(refusal(source, why));
+        }
+        match own {
+            Some(_) => extracted.fence(&journal, &db)?,
+            None => drop(extracted),
+        }
+        let unpacked = home.dir().join(UNPACKED);
+        let set_aside = install(home.dir(), staging, &unpacked).map_err(failed_at(home.dir()))?;
+        let report = self.resume(&open(&journal_dir(home), &db_file(home))?)?;
+        restore_detection::mark(&journal_dir(home))?;
+        fs::remove_dir(&unpacked).map_err(failed_at(&unpacked))?;
+        Ok(RestoreReport { set_aside, ..report })
+    }
+
+    /// Audits the restored stores, skips record numbers, and resumes if nothing is missing.
+    fn resume(&self, target: &Target) -> Result<RestoreReport, RebuildError> {
+        let (journal, db) = (&*target.journal, &*target.db);
+        let mut bank = target.load()?;
+        let (events, head, last_event_at) = (bank.events(), bank.journal_head(), bank.decided_at());
+        if events == 0 {
+            let why = "the restored journal is empty: check the settings `store` and `mirror`";
+            return Err(refusal(self.home.dir(), why));
+        }
+        self.clock.check_against(&bank, server_time(journal, db)?);
+        let audit =
+            verify::audit(journal, target.network.id(), target.number, Some((events, head)));
+        let (findings, was_stopped) = (audit?.findings, bank.fault().is_some());
+        let mut stale = stale_marker::load_active(db)?;
+        if journal.is_shared() {
+            let high_water =
+                HighWater::open(self.home.dir(), Arc::clone(&target.db), self.clock.clone())?;
+            stale = high_water.find_loss(journal, &bank)?.or(stale);
+        }
+        if let Some(path) = self.settings.operations_file() {
+            let found = stale_journal::find(path, (&bank, &tasks::deferred(db)?), false);
+            // Logs that an operator has already dealt with precede the current one.
+            let found = found.map_err(failed_at(path))?.filter(|it| it.files.contains(path));
+            stale = found.or(stale);
+        }
+        bank.date_by(Some(self.clock.now().max(last_event_at)));
+        // No copy can prove that it is the newest, so later records' numbers are not used again.
+        let stop = bank.stop_as_restored(self.clock.raw().now(), last_event_at);
+        let mut unit = Unit { events: vec![stop], ..Unit::default() };
+        let unknown = self.compare_records(&mut bank, &mut unit)?;
+        let rebuild = "Run `hundi-gateway rebuild`";
+        let stopped = match &stale {
+            _ if !findings.is_empty() => Some(
+                "the audit failed. Restore an earlier copy, or `resume` if the findings are known"
+                    .to_owned(),
+            ),
+            Some(stale) => Some(format!("{stale}. {rebuild}")),
+            None if unknown > 0 => Some(format!(
+                "the journal lacks records that this bank signed ({unknown}). {rebuild}"
+            )),
+            None => was_stopped
+                .then(|| "the bank was stopped before. Start it, and see `status`".to_owned()),
+        };
+        if stopped.is_none() {
+            self.decide(&mut bank, Input::Resume, &mut unit)?;
+        }
+        if self.run == Run::Real {
+            journal.require_format(bank.format())?;
+            stale.iter().try_for_each(|stale| stale_marker::save(db, Some(stale)))?;
+            target.append(events, &unit, None)?;
+            let method = if journal.is_shared() { Method::Database } else { Method::Mirror };
+            let remaining = Vec::from_iter(stopped.clone());
+            tasks::log(db, (method, self.clock.micros()), last_event_at, &remaining)?;
+        }
+        Ok(RestoreReport {
+            mirror: None,
+            events,
+            head,
+            last_event_at,
+            findings,
+            stopped,
+            set_aside: None,
+        })
+    }
+
+    /// Shows the stopped bank its own signed records. Returns how many its journal lacks.
+    fn compare_records(&self, bank: &mut Bank, unit: &mut Unit) -> Result<usize, RebuildError> {
+        let network = bank.network().id();
+        let is_signed_by_bank = |bytes: &&Vec<u8>| {
+            use Item::{Bulletin, Checkpoint, Freeze, Grant};
+            let item = Item::decode(&network, bytes);
+            matches!(item, Ok(Grant(_) | Checkpoint(_) | Freeze(_) | Bulletin(_)))
+        };
+        for items in self.signed.chunks(ITEMS_PER_SUBMISSION_MAX) {
+            let items = items.iter().filter(is_signed_by_bank).cloned().collect();
+            self.decide(bank, Input::Submit { items }, unit)?;
+        }
+        Ok(bank.fault().map_or(0, |fault| fault.records.len()))
+    }
+
+    fn decide(&self, bank: &mut Bank, input: Input, unit: &mut Unit) -> Result<(), RebuildError> {
+        // A stopped bank accepts both inputs that a restore gives it.
+        let mut outputs =
+            bank.decide(self.clock.now(), random()?, input, &self.keys).unwrap_or_default();
+        unit.events.append(&mut outputs.events);
+        unit.records.append(&mut outputs.records);
+        Ok(())
+    }
+}
+
+/// Reads the positions of the data directory's stores, unless they are missing or damaged.
+fn current_positions(home: &Home) -> Option<Positions> {
+    let (dir, path) = (Some(journal_dir(home)).filter(|it| it.is_dir())?, db_file(home));
+    let (journal, _) = Store::open(&dir, StoreOptions::default()).ok()?;
+    let db = Connection::open_with_flags(&path, OpenFlags::SQLITE_OPEN_READ_WRITE).ok()?;
+    Positions::of_stores(&journal, (&path, &db)).ok()?
+}
+
+/// Moves the staged stores into the data directory, through the folder `unpacked`. Returns the
+/// folder to which any previous stores were moved.
+fn install(dir: &Path, staging: &Path, unpacked: &Path) -> io::Result<Option<PathBuf>> {
+    remove_folder(unpacked)?;
+    fs::rename(staging, unpacked)?;
+    let logs = ["-wal", "-shm"].map(|suffix| format!("{DB_FILE_NAME}{suffix}"));
+    let names = [JOURNAL, DB_FILE_NAME, &logs[0], &logs[1]];
+    let previous = Vec::from_iter(names.into_iter().filter(|name| dir.join(name).exists()));
+    let mut folders = (1..).map(|number| dir.join(format!("before-restore-{number}")));
+    let aside = folders.find(|it| !it.exists()).filter(|_| !previous.is_empty());
+    if let Some(aside) = &aside {
+        fs::create_dir(aside)?;
+        previous.iter().try_for_each(|name| fs::rename(dir.join(name), aside.join(name)))?;
+    }
+    names[..2].iter().try_for_each(|name| fs::rename(unpacked.join(name), dir.join(name)))?;
+    fs::File::open(dir)?.sync_all().map(|()| aside)
+}
+
+fn remove_folder(folder: &Path) -> io::Result<()> {
+    if folder.exists() { fs::remove_dir_all(folder) } else { Ok(()) }
+}
+
+fn failed_at(path: &Path) -> impl Fn(io::Error) -> RebuildError {
+    move |error| HomeError::Io { path: path.to_owned(), error }.into()
+}
+
+fn refusal(path: &Path, why: &str) -> RebuildError {
+    MirrorError::conflict(path, why).widen()
+}

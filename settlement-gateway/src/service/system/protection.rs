@@ -1,0 +1,86 @@
+//! Reports how the books are protected against the loss of their disk.
+
+use crate::dto::restores::Protection;
+use crate::service::Service;
+use crate::service::error::Problem;
+use crate::storage::db::rows::Columns;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+
+/// Reads whether commits wait for a standby, whether the log is archived, the archive's timeout,
+/// and whether the last attempt to archive failed.
+const POSTGRES: &str = "SELECT \
+    current_setting('synchronous_standby_names') <> '' AND current_setting('synchronous_commit') NOT IN ('off', 'local'), \
+    current_setting('archive_mode') <> 'off', \
+    (SELECT CAST(setting AS BIGINT) FROM pg_settings WHERE name = 'archive_timeout'), \
+    coalesce(last_failed_time > coalesce(last_archived_time, '-infinity'), false) FROM pg_stat_archiver";
+
+pub(crate) async fn describe(app: &Service) -> Result<Protection, Problem> {
+    if !app.journal.is_shared() {
+        return Ok(of_embedded(&app.dir, app.mirror.as_deref()));
+    }
+    let row = app.with_db(|db| db.select(&(POSTGRES, Vec::new()))).await?.pop();
+    Ok(of_postgres(row.unwrap_or_else(|| Columns::new(Vec::new()))))
+}
+
+fn of_embedded(dir: &Path, mirror: Option<&Path>) -> Protection {
+    let disk = |path: &Path| path.metadata().map(|it| it.dev()).ok();
+    let warning = match mirror {
+        None => Some(
+            "no mirror: a lost disk loses changes since the last backup. Set `mirror` to a file on another disk",
+        ),
+        Some(mirror) if disk(mirror) == disk(dir) => {
+            Some("the mirror is on the same disk as the books, and would be lost with them")
+        }
+        Some(_) => None,
+    };
+    Protection {
+        kind: mirror.map_or("none", |_| "mirror").to_owned(),
+        mirror: mirror.map(|it| it.display().to_string()),
+        loss_window_s: mirror.map(|_| 0),
+        warnings: Vec::from_iter(warning.map(str::to_owned)),
+    }
+}
+
+fn of_postgres(mut row: Columns) -> Protection {
+    let [synchronous, archived, timeout_s, failed] = [(); 4].map(|()| row.number().unwrap_or(0));
+    let (kind, loss_window_s) = match (synchronous, archived) {
+        (0, 0) => ("none", None),
+        (0, _) => ("wal_archive", Some(timeout_s).filter(|it| *it > 0 && failed == 0)),
+        _ => ("synchronous_replication", Some(0)),
+    };
+    let warnings = [
+        (
+            archived == 0,
+            "the write-ahead log is not archived: set up pgBackRest for point-in-time recovery",
+        ),
+        (archived > 0 && failed > 0, "archiving the write-ahead log fails: run `pgbackrest check`"),
+        (
+            kind == "wal_archive" && timeout_s == 0,
+            "the newest changes can wait for hours to be archived: set `archive_timeout`",
+        ),
+    ];
+    let warnings = warnings.into_iter().filter(|(applies, _)| *applies).map(|it| it.1.to_owned());
+    Protection { kind: kind.to_owned(), mirror: None, loss_window_s, warnings: warnings.collect() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::storage::db::rows::Value;
+
+    #[test]
+    fn loss_window_is_bounded_only_by_a_standby_or_a_working_archive() {
+        for (row, window, warnings) in [
+            ([0, 0, 0, 0], None, 1),
+            ([0, 1, 0, 0], None, 1),
+            ([0, 1, 60, 0], Some(60), 0),
+            ([0, 1, 60, 1], None, 1),
+            ([1, 0, 0, 0], Some(0), 1),
+            ([1, 1, 0, 0], Some(0), 0),
+        ] {
+            let found = of_postgres(Columns::new(row.map(|it| Some(Value::Number(it))).into()));
+            assert_eq!((found.loss_window_s, found.warnings.len()), (window, warnings), "{row:?}");
+        }
+    }
+}

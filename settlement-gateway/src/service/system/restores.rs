@@ -1,0 +1,107 @@
+//! The tasks that remain after a rebuild: lists them, and completes those that need no person.
+
+use crate::base::payment_id::PaymentId;
+use crate::dto::restores::{RestoreTask, RestoreTasks};
+use crate::dto::staff::Role::Admin;
+use crate::recovery::tasks::{TASKS, Task, Trigger};
+use crate::service::command::{Call, Command, act, read};
+use crate::service::error::Problem;
+use crate::service::{Service, parse};
+use hundi_api::Done;
+use hundi_journal::input::Input;
+use hundi_ledger::id::{PublicKey, Serial};
+use hundi_node::money::show;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+const LISTED_MAX: usize = 1_000;
+/// The minimum pause between passes over the tasks.
+const PAUSE: Duration = Duration::from_secs(2);
+/// The pause is at least this multiple of the last pass's duration.
+const PAUSE_FACTOR: u32 = 20;
+
+pub(crate) fn commands() -> Vec<Command> {
+    vec![
+        read(
+            "/v1/restore-tasks",
+            "List what remains to do after a rebuild",
+            |call: Call| async move { list(&call.app).await },
+        ),
+        act(Admin, "/v1/restore-tasks/{task}/close", "Close a task from a rebuild", close),
+    ]
+}
+
+pub(crate) async fn list(app: &Service) -> Result<RestoreTasks, Problem> {
+    let mut stored = app.with_db(|db| TASKS.all(db)).await?;
+    stored.sort_by_key(|task| task.trigger.is_some());
+    let debts = app.bank.ask(|bank| bank.rebuild_debts()).await?;
+    let total = (stored.len() + debts.len()) as u64;
+    let stored = stored.into_iter().map(|task| RestoreTask {
+        id: Some(PaymentId(task.id()).to_string()),
+        kind: match task.trigger {
+            None => "manual",
+            Some(Trigger::Operation(_)) => "operation",
+            Some(Trigger::Payments { .. }) => "payments",
+        }
+        .to_owned(),
+        status: task.trigger.map_or("needs_action", |_| "waiting").to_owned(),
+        detail: task.detail,
+        account: None,
+    });
+    let debts = debts.into_iter().map(|(account, currency, owed)| RestoreTask {
+        id: None,
+        kind: "debt".to_owned(),
+        status: "waiting".to_owned(),
+        detail: format!(
+            "The account has spent {} more than was recovered. Its next credits repay that: enter \
+             any lost deposit again",
+            show(owed.minor(), currency)
+        ),
+        account: Some(account.to_string()),
+    });
+    Ok(RestoreTasks { tasks: stored.chain(debts).take(LISTED_MAX).collect(), total })
+}
+
+async fn close(Call { app, at, .. }: Call) -> Result<Done, Problem> {
+    let PaymentId(id) = parse(&at, "task ID")?;
+    app.with_db(move |db| TASKS.forget(db, &id)).await.map(|()| Done {})
+}
+
+/// Completes tasks until shutdown.
+pub(crate) async fn run(app: Arc<Service>) {
+    loop {
+        let begun = Instant::now();
+        if let Err(problem) = complete_due(&app).await {
+            tracing::debug!(?problem, "cannot check the tasks from a rebuild; will retry");
+        }
+        tokio::time::sleep(PAUSE.max(begun.elapsed() * PAUSE_FACTOR)).await;
+    }
+}
+
+async fn complete_due(app: &Service) -> Result<(), Problem> {
+    for task in app.with_db(|db| TASKS.all(db)).await? {
+        if complete(app, &task).await? {
+            app.with_db(move |db| TASKS.forget(db, &task.id())).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns whether the task is complete.
+async fn complete(app: &Service, task: &Task) -> Result<bool, Problem> {
+    Ok(match &task.trigger {
+        None => false,
+        Some(Trigger::Operation(operation)) => {
+            let operation = operation.operation(app.number).map_err(Problem::internal)?;
+            app.bank.handle(vec![Input::Operate(operation)]).await.is_ok()
+        }
+        Some(Trigger::Payments { author, grant }) => {
+            let (author, serial) = (PublicKey(*author), Serial(*grant));
+            let is_back = app.bank.ask(move |bank| {
+                let grant = bank.authors().get(&author).and_then(|it| it.grants.get(&serial));
+                grant.is_none_or(|it| it.missing.is_zero())
+            });
+            is_back.await?
+        }
+    })
+}
