@@ -2,7 +2,7 @@
 
 use crate::client::Api;
 use crate::counter::customer;
-use crate::gateway::{DAY, Running, advance, audited, balance, init, place};
+use crate::gateway::{Running, advance, audited, balance, init, place, set_trusted_skew};
 use crate::policy::{act, at_bank};
 use hundi_gateway::storage::journal::JournalLocation;
 use hundi_node::home::Home;
@@ -184,7 +184,7 @@ async fn a_single_use_link_replaces_an_overdue_order_while_bank_time_lags() {
         let [shop] = bank.wallets(["Shop"]);
         let link = shop.api.ok(LINKS, &json!({ "single_use": true }));
         let overdue = start(&bank.public, &link, "k", 100);
-        bank.clock.offset().unwrap().set_skew(20 * DAY.cast_signed());
+        set_trusted_skew(&bank.staff, &bank.clock, 20);
         assert_ne!(id(&start(&bank.public, &link, "k", 100)), id(&overdue));
         bank.clock.offset().unwrap().set_skew(0);
     })

@@ -1,5 +1,6 @@
 //! An HTTP client for tests: blocking, one object per gateway.
 
+use crate::gateway::restore_check;
 use hundi_node::container;
 use hundi_transports::conformance::PATIENCE;
 use serde_json::Value;
@@ -25,6 +26,10 @@ impl Api {
         &self.base
     }
 
+    pub fn token(&self) -> &str {
+        &self.token
+    }
+
     pub fn with_token(&self, token: &str) -> Self {
         Self { token: token.to_owned(), ..self.clone() }
     }
@@ -35,6 +40,11 @@ impl Api {
     }
 
     pub fn get(&self, path: &str) -> (u16, Value) {
+        restore_check::record(&self.base, &self.token, path);
+        self.get_unrecorded(path)
+    }
+
+    pub fn get_unrecorded(&self, path: &str) -> (u16, Value) {
         let send = || {
             let request = self.agent.get(format!("{}{path}", self.base));
             request.header("authorization", format!("Bearer {}", self.token)).call()
@@ -44,9 +54,14 @@ impl Api {
     }
 
     pub fn post(&self, path: &str, body: &Value) -> (u16, Value) {
+        self.try_post(path, body).unwrap()
+    }
+
+    /// Returns `None` if the gateway does not answer.
+    pub fn try_post(&self, path: &str, body: &Value) -> Option<(u16, Value)> {
         let request = self.agent.post(format!("{}{path}", self.base));
         let request = request.header("authorization", format!("Bearer {}", self.token));
-        finish(request.send_json(body)).unwrap()
+        finish(request.send_json(body))
     }
 
     /// Asks for something that moves money, by a key.

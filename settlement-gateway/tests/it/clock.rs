@@ -75,3 +75,30 @@ async fn neither_a_wrong_clock_nor_an_outage_expires_a_voucher() {
     taken.await;
     gateway.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn short_clock_jump_expires_nothing_dates_nothing_and_grants_nothing() {
+    let dir = tempfile::tempdir().unwrap();
+    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
+    let clock = gateway.clock.clone();
+    let test = gateway.with(move |bank| {
+        let (shop, _) = customer(bank, &people, "Shop", "98765 43210", 0);
+        let (asha, account) = open(bank, "Asha", 11, 1_000, 1);
+        let grant =
+            json!({ "account": account, "author": asha.author.to_string(), "limit_minor": 1 });
+        let order = shop.ok("/v1/orders", &json!({ "amount_minor": 100 }));
+        let path = format!("/v1/orders/{}", order["id"].as_str().unwrap());
+        for days in [2, 365, -2] {
+            clock.offset().unwrap().set_skew(days * DAY.cast_signed());
+            advance(bank, 8);
+            assert_eq!(shop.read(&path)["status"], order["status"]);
+            assert_eq!(bank.read("/v1/status")["clock_doubted"], true);
+            assert_eq!(bank.post("/v1/grants", &grant).1["code"], "clock-doubted");
+            clock.offset().unwrap().set_skew(0);
+            bank.ok("/v1/grants", &grant);
+            assert_eq!(bank.read("/v1/status")["clock_doubted"], false, "{days}");
+        }
+    });
+    test.await;
+    gateway.stop().await;
+}

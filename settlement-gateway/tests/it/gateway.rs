@@ -1,5 +1,7 @@
 //! A gateway that runs in the test's own process.
 
+pub mod restore_check;
+
 use crate::client::Api;
 use crate::command_line::unused;
 use hundi_gateway::app::{self, Application};
@@ -16,6 +18,7 @@ use hundi_ledger::id::BankNumber;
 use hundi_node::home::Home;
 use hundi_people::Person;
 use hundi_transports::conformance::PATIENCE;
+use restore_check::Check;
 use serde_json::{Value, json};
 use std::cell::Cell;
 use std::net::SocketAddr;
@@ -40,6 +43,7 @@ pub struct Running {
     pub clock: Clock,
     stop: oneshot::Sender<()>,
     task: JoinHandle<()>,
+    check: Option<Check>,
 }
 
 pub fn init(dir: &Path) -> Home {
@@ -145,9 +149,40 @@ impl Running {
         desk: BackOffice,
         earlier: Option<&str>,
         clock: Clock,
-        options: Options,
+        mut options: Options,
     ) -> Self {
-        let application = build(home, people, desk, earlier, &clock, options).await;
+        let check = Check::begin(home, (&desk, earlier), &mut options);
+        Self {
+            check,
+            ..Self::run(build(home, people, desk, earlier, &clock, options).await, clock)
+        }
+    }
+
+    /// Starts one of the two gateways that [`Check`] compares, without providers.
+    async fn start_copy(
+        home: &Home,
+        desk: BackOffice,
+        earlier: Option<&str>,
+        clock: Clock,
+    ) -> Self {
+        let (address, url) =
+            (unused().parse().unwrap(), Some("https://pay.example.org".to_owned()));
+        let page = Some(home.dir().join("page")).filter(|it| it.is_dir());
+        let people = page.map(|page| PublicListener { address, url, page });
+        let desk = BackOffice { url: Some(DESK.to_owned()), ..desk };
+        let copy =
+            Self::run(build(home, people, desk, earlier, &clock, Options::default()).await, clock);
+        Self { people: copy.people.as_ref().map(|_| format!("http://{address}")), ..copy }
+    }
+
+    /// Returns clients of the admin, public and compatibility listeners.
+    fn listeners(&self) -> Vec<Api> {
+        let client =
+            |url: &Option<String>| Api::new(url.clone().unwrap_or_default(), String::new());
+        vec![self.api.clone(), client(&self.people), client(&self.earlier)]
+    }
+
+    fn run(application: Application, clock: Clock) -> Self {
         let earlier = application.earlier().next().map(|(_, address)| format!("http://{address}"));
         let people = application.people().map(str::to_owned);
         let address = application.address().to_string();
@@ -159,12 +194,16 @@ impl Running {
             };
             application.run(stopped).await.unwrap();
         });
-        Self { api, address, people, earlier, clock, stop, task }
+        Self { api, address, people, earlier, clock, stop, task, check: None }
     }
 
     pub async fn stop(self) {
+        let listeners = self.listeners();
         self.stop.send(()).unwrap();
         self.task.await.unwrap();
+        if let Some(check) = self.check {
+            check.finish(listeners, self.clock.now()).await;
+        }
     }
 
     /// Runs blocking calls beside the gateway.
@@ -278,6 +317,13 @@ pub const DAY: u64 = 86_400;
 /// Lets that many seconds pass at the gateway.
 pub fn advance(api: &Api, seconds: u64) {
     api.ok("/v1/clock/advance", &json!({ "seconds": seconds }));
+}
+
+/// Sets the error of the gateway's wall clock, and lets enough time pass for it to be trusted.
+pub fn set_trusted_skew(api: &Api, clock: &Clock, days: i64) {
+    clock.offset().unwrap().set_skew(days * DAY.cast_signed());
+    api.read("/v1/status");
+    clock.offset().unwrap().advance(600);
 }
 
 pub fn balance(api: &Api, account: &str) -> u64 {

@@ -1,6 +1,6 @@
 //! Tests of the gateway through its public faces: the HTTP API in process, the binary's command
 //! line, and the binary killed under load.
-#![allow(clippy::unwrap_used, missing_docs, unreachable_pub)]
+#![allow(clippy::unwrap_used, clippy::disallowed_methods, missing_docs, unreachable_pub)]
 
 mod aliases;
 mod android_app;
@@ -37,6 +37,7 @@ mod kill;
 mod limits;
 mod memory;
 mod mesh;
+mod mirror;
 mod news;
 mod noted;
 mod offline_orders;

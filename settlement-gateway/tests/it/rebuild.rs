@@ -271,8 +271,8 @@ fn an_old_copy_signs_nothing_until_it_has_caught_up() {
 
     // Its own node knows what the bank signed, but not all that was paid.
     let output = command(&dir, &["--json", "rebuild"]).output().unwrap();
-    assert_eq!(output.status.code(), Some(1));
     let rebuilt: Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!((output.status.code(), &rebuilt["complete"]), (Some(0), &json!(false)));
     let author = little.asha.author.to_string();
     let settled = json!({ "what": "settled", "author": author, "serial": 1, "amount_minor": 50 });
     let entries = json!({ "what": "entries", "author": author, "first": 1, "last": 2 });

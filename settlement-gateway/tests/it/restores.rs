@@ -173,12 +173,8 @@ fn what_phones_may_promise_is_known_to_a_bank_that_is_made_of_a_backup() {
     bank.lose_all();
     json(&dir, &["rebuild", "--from-backup", file.to_str().unwrap()]);
     let operations = bank.operations();
-    let rebuilt = ["--json", "rebuild", "--operations", operations.to_str().unwrap()];
-    assert_eq!(
-        command(&dir, &rebuilt).output().unwrap().status.code(),
-        Some(1),
-        "a payment is missing"
-    );
+    let rebuilt = json(&dir, &["rebuild", "--operations", operations.to_str().unwrap()]);
+    assert_eq!(rebuilt["complete"], false, "a payment is missing");
     let process = bank.start(true);
     let api = connect(&dir);
     assert_eq!(api.read("/v1/status")["stopped"], false);

@@ -1,10 +1,12 @@
 //! A shop's tills, and its daily settlement report against its statement.
 
 use crate::client::Api;
-use crate::counter::{code, customer};
+use crate::command_line;
+use crate::counter::{PASSWORD, code, customer};
 use crate::devices::ask_by;
 use crate::events::text;
-use crate::gateway::{DAY, Running, advance, device, init, midday_zone, open};
+use crate::gateway::{DAY, Running, advance, device, init, keep_in_directory, midday_zone, open};
+use hundi_gateway::base::clock::Clock;
 use hundi_gateway::config::BackOffice;
 use hundi_people::Person;
 use serde_json::{Value, json};
@@ -250,4 +252,41 @@ async fn tills_are_named_once_archived_and_private() {
         }
     })
     .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn rebuild_does_not_count_yesterdays_sales_today() {
+    keep_in_directory();
+    let dir = tempfile::tempdir().unwrap();
+    let home = init(&dir.path().join("bank"));
+    let [backup, export] = ["backup", "export"].map(|it| dir.path().join(it).display().to_string());
+    let (yesterday, config) =
+        (Clock::movable(), BackOffice { zone: midday_zone(), ..BackOffice::default() });
+    yesterday.offset().unwrap().set_skew(-DAY.cast_signed());
+    let (gateway, public) = Running::start_by(&home, config, None, yesterday).await;
+    let (bank_dir, files) = (home.dir().to_owned(), [backup.clone(), export.clone()]);
+    let shop = gateway.with(move |bank| {
+        let (shop, _) = customer(bank, &public, "Shop", "98765 43210", 0);
+        let (asha, _) = customer(bank, &public, "Asha", "98765 43211", 5_000);
+        let key = shop.ok("/v1/keys", &json!({ "name": "till", "rights": ["read"] }));
+        command_line::json(&bank_dir, &["backup", &files[0]]);
+        sell(&shop, &asha, json!({ "amount_minor": 1_000 }));
+        advance(bank, DAY);
+        let log_in = |phone| {
+            let login = public.ok("/v1/logins", &json!({ "phone": phone, "password": PASSWORD }));
+            public.with_token(text(&login["token"]))
+        };
+        sell(&log_in("98765 43210"), &log_in("98765 43211"), json!({ "amount_minor": 9 }));
+        command_line::json(&bank_dir, &["account", "export", &files[1]]);
+        shop.with_token(text(&key["secret"]))
+    });
+    let shop = shop.await;
+    gateway.stop().await;
+    std::fs::remove_dir_all(home.dir().join("journal")).unwrap();
+    command_line::json(home.dir(), &["rebuild", "--from-backup", &backup]);
+    command_line::json(home.dir(), &["rebuild", "--accounts", &export]);
+    let (gateway, public) = Running::start_for_people(&home).await;
+    let today = gateway.with(move |_| shop.at(&public).read("/v1/settlements/today")).await;
+    assert_eq!((&today["gross_minor"], &today["closing_minor"]), (&json!(9), &json!(1_009)));
+    gateway.stop().await;
 }

@@ -1,6 +1,6 @@
 //! Builds the test binaries, lists their tests with suite and needs, and checks that no test in the source is missing from the list.
 
-use crate::suite::{self, POSTGRES_API, QUICK, TRACES_SOURCE};
+use crate::suite::{self, POSTGRES_API, QUICK, RESTORES, TRACES_SOURCE};
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -91,6 +91,7 @@ pub(crate) fn list(binaries: Vec<Binary>) -> Result<Vec<Test>> {
             if suite == QUICK && binary.id == GATEWAY_API {
                 let needs = [&test.needs[..], &["postgres"]].concat();
                 tests.push(Test { suite: POSTGRES_API, needs, ..test.clone() });
+                tests.push(Test { suite: RESTORES, ..test.clone() });
             }
             tests.push(test);
         }

@@ -16,7 +16,7 @@ use run::Stages;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, Stdio};
 use std::time::Instant;
-use suite::{POSTGRES_API, QUICK, SUITES};
+use suite::{POSTGRES_API, QUICK, RESTORES, SUITES};
 
 /// Build everything, and run the quick suite: every feature through its API, a few browser journeys, and the demo. This installs
 /// nothing, and skips tests whose requirements are missing.
@@ -126,11 +126,12 @@ fn test(Arguments { strict, shard, .. }: Arguments) -> Result<bool> {
     for (suite, _) in SUITES {
         let tests: Vec<_> = plan.tests.iter().filter(|it| it.suite == *suite).collect();
         if !tests.is_empty() {
-            let postgres = [&*testnet, Path::new("postgres")];
-            stages.run(
-                suite,
-                run::test_commands(&tests, if *suite == POSTGRES_API { &postgres } else { &[] }),
-            )?;
+            let prefix = match *suite {
+                POSTGRES_API => vec![&*testnet, Path::new("postgres")],
+                RESTORES => vec![Path::new("env"), Path::new("HUNDI_TEST_RESTORES=1")],
+                _ => Vec::new(),
+            };
+            stages.run(suite, run::test_commands(&tests, &prefix))?;
         }
         for check in plan.checks.iter().filter(|it| it.suite == *suite) {
             let mut bash = Command::new("bash");

@@ -9,6 +9,8 @@ pub(crate) const QUICK: &str = "quick";
 pub(crate) const LINT: &str = "lint";
 /// The gateway's quick API tests again, with journal and register in PostgreSQL.
 pub(crate) const POSTGRES_API: &str = "postgres-api";
+/// The same tests again, each ending with a restore of its mirror.
+pub(crate) const RESTORES: &str = "restores";
 
 /// Each suite's name and contents.
 pub(crate) const SUITES: &[(&str, &str)] = &[
@@ -18,6 +20,7 @@ pub(crate) const SUITES: &[(&str, &str)] = &[
     ("browser", "all other browser tests"),
     ("postgres", "the PostgreSQL store, and gateways that share one"),
     (POSTGRES_API, "the gateway's API tests again, on PostgreSQL"),
+    (RESTORES, "the same, each ending with a restore of its mirror"),
     ("failover", "kills and partitions of three gateways on Patroni and etcd"),
     ("power-cuts", "power cuts and full disks"),
     ("hsm", "keys in SoftHSM"),

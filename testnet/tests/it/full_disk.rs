@@ -5,6 +5,7 @@ use crate::until;
 use hundi_testnet::town::answers::{Account, Request, Signed};
 use hundi_testnet::town::disk::Disk;
 use hundi_testnet::town::paths::Binaries;
+use hundi_testnet::town::process::{Process, run_json};
 use hundi_testnet::town::world::{Place, World};
 use serde_json::{Value, json};
 use std::fs::DirBuilder;
@@ -62,4 +63,35 @@ fn a_gateway_without_room_says_so_answers_and_goes_on_by_itself() {
     disk.make_room().unwrap();
     until("every store takes writes", || missing(&world) == json!([]));
     until("what was paid meanwhile is settled", || balance(&world) == 3_000);
+}
+
+#[test]
+#[ignore = "power-cuts: needs mount"]
+fn full_mirror_disk_refuses_writes_until_it_has_room_and_loses_nothing() {
+    let (dir, own) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let disk = Disk::make(own.path(), 256 << 20).unwrap();
+    let (program, bank) = (Binaries::find().unwrap().gateway, dir.path().join("bank"));
+    let run = |args: &[&str]| run_json::<Value>(&program, &bank, args);
+    let mirror = disk.root().join("mirror").display().to_string();
+    run(&["init", "--network", "test", "--bank", "1", "--name", "Bank", "--mirror", &mirror])
+        .unwrap();
+    let args = ["--no-mdns", "--listen", "127.0.0.1:0"].map(str::to_owned);
+    let start = || Process::start(&program, &bank, &dir.path().join("log"), &args).unwrap();
+    let gateway = start();
+    let opened = run(&["account", "open", "Asha", "--currency", "INR"]).unwrap();
+    let account = opened["account"].as_str().unwrap();
+    assert_eq!(run(&["status"]).unwrap()["protection"]["warnings"], json!([]));
+
+    disk.fill(0).unwrap();
+    assert!(run(&["account", "fund", account, "1"]).is_err());
+    assert!(run(&["status"]).unwrap()["writes_refused"]["mirror"].is_string());
+    disk.make_room().unwrap();
+    until("the mirror takes writes", || run(&["status"]).unwrap()["writes_refused"].is_null());
+    run(&["account", "fund", account, "2"]).unwrap();
+
+    drop(gateway);
+    std::fs::remove_dir_all(bank.join("journal")).unwrap();
+    assert_eq!(run(&["restore"]).unwrap()["complete"], true);
+    let _gateway = start();
+    assert_eq!(run(&["account", "show", account]).unwrap()["balance_minor"], 200);
 }

@@ -4,7 +4,7 @@ use super::{FUNDS, Wallet, act, at_bank, caps, delegate, new_key, order, pay, ty
 use crate::client::Api;
 use crate::counter::code;
 use crate::events::text;
-use crate::gateway::{advance, balance, until};
+use crate::gateway::{advance, balance, set_trusted_skew, until};
 use serde_json::{Value, json};
 use std::thread;
 use std::time::Instant;
@@ -79,7 +79,7 @@ async fn a_wrong_clock_does_not_reset_the_daily_total() {
         let [asha, ravi] = bank.wallets(["Asha", "Ravi"]);
         let all = order(Some(&delegate(&asha, &ravi, &caps(500, 500))), &ravi.account, 500);
         for (days, status) in [(0, 200), (3, 200), (0, 202), (-3, 200), (0, 202)] {
-            bank.clock.offset().unwrap().set_skew(days * 86_400);
+            set_trusted_skew(&bank.staff, &bank.clock, days);
             assert_eq!(pay(&ravi.api, &all).0, status, "{days}");
         }
     })

@@ -4,7 +4,7 @@ use super::{export, flows, items, label, line, pay, run, summary, text, wallet};
 use crate::client::Api;
 use crate::counter::customer;
 use crate::devices::ask_by;
-use crate::gateway::{DAY, Running, advance, init, place};
+use crate::gateway::{DAY, Running, advance, init, place, set_trusted_skew};
 use hundi_gateway::storage::journal::JournalLocation;
 use hundi_node::home::Home;
 use serde_json::{Value, json};
@@ -135,8 +135,8 @@ async fn a_clock_far_ahead_only_suspends_consents() {
             [0, 1, 2].map(|it| customer(bank, &public, "Rao", &format!("98765 4321{it}"), 0));
         let [kept, withdrawn] =
             [ravi, mira].map(|it| it.ok("/v1/consents", &terms("owner", &hers, "lines")));
-        let log_in_ahead = |days: u64| {
-            clock.offset().unwrap().set_skew((days * DAY).cast_signed());
+        let log_in_ahead = |days| {
+            set_trusted_skew(bank, &clock, days);
             let login = json!({ "phone": "98765 43210", "password": crate::counter::PASSWORD });
             public.with_token(text(&public.ok("/v1/logins", &login)["token"]))
         };

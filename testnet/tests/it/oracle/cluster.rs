@@ -49,7 +49,7 @@ impl Cluster {
             installations: 0,
             root: tempfile::tempdir()?,
         };
-        fs::create_dir(cluster.path("page"))?;
+        fs::create_dir(cluster.path("page")).and(fs::create_dir(cluster.path("disk")))?;
         for (name, text) in [
             ("page/index.html", ""),
             ("page/hundi.wasm", ""),
@@ -80,7 +80,8 @@ impl Cluster {
         self.path(&format!("installation-{}-{gateway}", self.installations))
     }
 
-    /// Moves to new directories that have only keys and settings, and to an empty database. The operations files stay.
+    /// Moves to new directories that have only keys and settings, and to an empty database. The operations files
+    /// and the mirror stay.
     pub(super) fn install(&mut self) -> Result<()> {
         self.installations += 1;
         let store = self.create_store()?;
@@ -94,9 +95,17 @@ impl Cluster {
             let (page, file) = (self.path("page"), self.path(&format!("operations-{gateway}")));
             let own =
                 format!("store = {store:?}\npeople_page = {page:?}\noperations_file = {file:?}");
-            fs::write(dir.join("gateway.toml"), format!("{initial}{SETTINGS}{own}\n"))?;
+            let mirror = if self.size() == 1 { self.path("disk/mirror") } else { "none".into() };
+            let all = format!("{initial}{SETTINGS}{own}\nmirror = {mirror:?}\n");
+            fs::write(dir.join("gateway.toml"), all)?;
         }
         if self.database.is_some() { self.command(&["migrate"]) } else { Ok(()) }
+    }
+
+    /// Replaces the mirror's disk with an empty one.
+    pub(super) fn lose_mirror(&self) -> Result<()> {
+        Ok(fs::remove_dir_all(self.path("disk"))
+            .and_then(|()| fs::create_dir(self.path("disk")))?)
     }
 
     fn create_store(&self) -> Result<String> {

@@ -1,6 +1,7 @@
 //! Retries, races, kills, recoveries (docs/operating/recovery.md) and clocks. None of them may change who is owed what.
 
 use super::action::{Action, Feature, Generator, Retry};
+use super::cluster::Cluster;
 use super::host::Gateway;
 use super::http::{Request, Response};
 use super::model::{CUSTOMERS, DAY, HOUR};
@@ -29,6 +30,7 @@ pub(super) const FAULTS: &[Fault] = &[
     Fault { name: "backup", weights: [1, 1], restarts: false, inject: back_up },
     Fault { name: "wrong-clock", weights: [1, 1], restarts: true, inject: wrong_clock },
     Fault { name: "kill", weights: [3, 3], restarts: true, inject: kill },
+    Fault { name: "lost-disk", weights: [2, 0], restarts: true, inject: lose_disk },
     Fault { name: "restore", weights: [1, 1], restarts: true, inject: restore },
     Fault { name: "crash-restore", weights: [1, 1], restarts: true, inject: crash_and_restore },
     Fault { name: "lost-register", weights: [1, 0], restarts: true, inject: lose_register },
@@ -83,6 +85,16 @@ fn race(run: &mut Run) -> Result<bool> {
 
 /// Kills a gateway before, during or after a request. A client without a response sends the request again.
 fn kill(run: &mut Run) -> Result<bool> {
+    kill_then(run, |_| Ok(()))
+}
+
+/// Loses the data directory in a kill. After a restore from the mirror, the model is unchanged.
+fn lose_disk(run: &mut Run) -> Result<bool> {
+    let restore = |cluster: &mut Cluster| cluster.install().and(cluster.command(&["restore"]));
+    Ok(kill_then(run, restore)? && run.check().and_then(|()| probe(run))?)
+}
+
+fn kill_then(run: &mut Run, recover: fn(&mut Cluster) -> Result<()>) -> Result<bool> {
     let Some(action) = rivals(run, 1).pop() else { return Ok(false) };
     let [victim, next] = [(); 2].map(|()| run.draw.index(run.cluster.size()));
     let delay = Duration::from_micros(run.draw.within(0..=15_000));
@@ -94,6 +106,7 @@ fn kill(run: &mut Run) -> Result<bool> {
         });
         run.cluster.client.send(victim, &action.request)
     });
+    recover(&mut run.cluster)?;
     run.cluster.start_one(victim)?;
     let response = match first {
         Ok(response) => response,
@@ -139,7 +152,8 @@ pub(super) fn collect_records(run: &mut Run) -> Result<()> {
 fn restore(run: &mut Run) -> Result<bool> {
     collect_records(run)?;
     run.cluster.gateways.drain(..).try_for_each(Gateway::stop)?;
-    rebuild(run)?;
+    let are_phones_late = run.draw.one_in(2);
+    rebuild(run, are_phones_late)?;
     run.check()?;
     probe(run)
 }
@@ -156,24 +170,34 @@ fn crash_and_restore(run: &mut Run) -> Result<bool> {
         return run.judge(&[(action, response)]).map(|_| false);
     }
     run.cluster.gateways.clear();
-    rebuild(run)?;
+    rebuild(run, false)?;
     run.judge(&[(action, response)])?;
     run.check()?;
     probe(run)
 }
 
-fn rebuild(run: &mut Run) -> Result<()> {
-    let items = run.records.iter().chain(offline::decided_items(&run.model));
+/// Rebuilds from the backup. Late phones resubmit their settled payments only once the bank runs.
+fn rebuild(run: &mut Run, are_phones_late: bool) -> Result<()> {
+    let decided: Vec<_> = offline::decided_items(&run.model).cloned().collect();
+    let (early, late) = decided.split_at(if are_phones_late { 0 } else { decided.len() });
+    let items = run.records.iter().chain(early);
     fs::write(run.cluster.path("phones"), container::encode(items.map(Vec::as_slice))?)?;
+    run.cluster.lose_mirror()?;
     run.cluster.install()?;
     run.cluster.command(&["rebuild", "--from-backup", "backup"])?;
     let args = ["rebuild", "phones", "--operations=operations-0", "--operations=operations-1"];
-    run.cluster.command(&args[..2 + run.cluster.size()])?;
-    start_restored(run)
+    match run.cluster.command(&args[..2 + run.cluster.size()]) {
+        Err(error) if are_phones_late && error.to_string().contains("booked as its debt") => {}
+        rebuilt => rebuilt?,
+    }
+    start_restored(run)?;
+    let file = container::encode(late.iter().map(Vec::as_slice))?;
+    run.cluster.client.ok(0, &Request::upload("/v1/entries", file)).map(drop)
 }
 
 fn lose_register(run: &mut Run) -> Result<bool> {
     run.cluster.gateways.clear();
+    run.cluster.lose_mirror()?;
     for file in fs::read_dir(run.cluster.dir(0))? {
         let file = file?;
         if file.file_name().to_string_lossy().starts_with("register.sqlite") {

@@ -2,7 +2,7 @@
 //! binary. No other module of the test uses gateway code.
 
 use anyhow::{Context, Result, bail};
-use hundi_gateway::app::build_with_clock;
+use hundi_gateway::app::build_with_options;
 use hundi_gateway::base::clock::Clock;
 use hundi_gateway::config::settings::{self, Settings};
 use hundi_node::home::Home;
@@ -76,10 +76,11 @@ pub(super) fn serve_if_child() {
     let Some(dir) = std::env::var_os(DIR) else { return };
     let home = Home::open(Path::new(&dir)).unwrap();
     let given = settings::from_file(&home.dir().join("gateway.toml")).unwrap();
-    let (config, clock) = (Settings::gather(given).unwrap().config(home), Clock::movable());
+    let (settings, clock) = (Settings::gather(given).unwrap(), Clock::movable());
+    let (options, config) = (settings.options().unwrap(), settings.config(home));
     obey(&clock);
     hundi_node::runtime::start().unwrap().block_on(async {
-        let application = build_with_clock(config, clock.clone()).await.unwrap();
+        let application = build_with_options(config, clock.clone(), options).await.unwrap();
         let endpoints = Endpoints {
             staff: format!("http://{}", application.address()),
             staff_token: application.token().to_owned(),

@@ -1,0 +1,223 @@
+//! The check that ends every in-process API test in the suite `restores`: the gateway's mirror is
+//! restored into an empty directory, and must equal the original. So a feature is covered by its
+//! ordinary tests, and needs no recovery code.
+
+use super::Running;
+use crate::client::Api;
+use hundi_gateway::base::clock::Clock;
+use hundi_gateway::config::settings::{RawSetting, Settings};
+use hundi_gateway::config::{BackOffice, Options};
+use hundi_gateway::recovery::rebuild::Run;
+use hundi_gateway::recovery::restore::restore;
+use hundi_gateway::storage::paths::{db_file, journal_dir};
+use hundi_node::home::Home;
+use hundi_node::store::{Store, StoreOptions};
+use rusqlite::Connection;
+use rusqlite::types::Value as Column;
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::{LazyLock, Mutex};
+use std::time::{Duration, Instant, UNIX_EPOCH};
+use std::{env, fs};
+use tempfile::TempDir;
+
+static IS_ENABLED: LazyLock<bool> = LazyLock::new(|| env::var_os("HUNDI_TEST_RESTORES").is_some());
+/// The token and path of every GET, by the listener's URL.
+static READS: Mutex<BTreeMap<String, BTreeSet<(String, String)>>> = Mutex::new(BTreeMap::new());
+
+/// What an operator keeps apart from the books. `page` is the tests' web wallet.
+const KEPT: [&str; 6] = ["genesis", "certificates", "gateway.toml", "keys", "hsm.json", "page"];
+/// The other files that a data directory may have. Peers refill `store`.
+const REPLACEABLE: [&str; 6] = ["journal", "register.sqlite", "store", "api.", "lock", "log"];
+
+/// Paths that describe the process or its mesh node, or list the restore itself.
+const EXEMPT_PATHS: [&str; 8] = [
+    "/v1/status",
+    "/v1/peers",
+    "/v1/backup",
+    "/v1/audit",
+    "/v1/records",
+    "/health",
+    "/metrics",
+    "/v1/bank",
+];
+/// Fields with the journal's position, which the restore advances.
+const EXEMPT_FIELDS: [&str; 2] = ["head", "next"];
+
+pub fn record(base: &str, token: &str, path: &str) {
+    if *IS_ENABLED && !EXEMPT_PATHS.iter().any(|it| path.starts_with(it)) {
+        let mut reads = READS.lock().unwrap();
+        reads.entry(base.to_owned()).or_default().insert((token.to_owned(), path.to_owned()));
+    }
+}
+
+/// A gateway's mirror, and what it takes to start a copy of that gateway.
+pub struct Check {
+    scratch: TempDir,
+    home: Home,
+    desk: BackOffice,
+    earlier: Option<String>,
+}
+
+impl Check {
+    /// Gives a gateway a new mirror, if this suite is running.
+    pub fn begin(
+        home: &Home,
+        (desk, earlier): (&BackOffice, Option<&str>),
+        options: &mut Options,
+    ) -> Option<Self> {
+        let scratch = IS_ENABLED.then(|| tempfile::tempdir().unwrap())?;
+        let (mut desk, earlier) = (desk.clone(), earlier.map(str::to_owned));
+        // The copies must not reach the test's webhook receivers.
+        desk.programs.webhook_networks.clear();
+        let check = Self { scratch, home: home.clone(), desk, earlier };
+        options.mirror = Some(check.path("mirror"));
+        Some(check)
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.scratch.path().join(name)
+    }
+
+    /// Runs the check once the gateway has stopped. `listeners` are from [`Running::listeners`].
+    pub async fn finish(self, listeners: Vec<Api>, time: u64) {
+        let clock = Clock::movable();
+        clock.offset().unwrap().freeze();
+        clock.offset().unwrap().set_skew(time.cast_signed() - clock.now().cast_signed());
+        let reads = listeners.iter().map(|it| READS.lock().unwrap().remove(it.base()));
+        let reads: Vec<_> = reads.map(Option::unwrap_or_default).collect();
+        let restoring = clock.clone();
+        let prepare = move || (self.copy_and_restore(&restoring), self);
+        let (homes, check) = tokio::task::spawn_blocking(prepare).await.unwrap();
+        let mut copies = Vec::new();
+        for home in &homes {
+            let (desk, earlier) = (check.desk.clone(), check.earlier.as_deref());
+            copies.push(Running::start_copy(home, desk, earlier, clock.clone()).await);
+        }
+        let both = [copies[0].listeners(), copies[1].listeners()];
+        let compare = move || {
+            for (at, reads) in reads.into_iter().enumerate() {
+                for (token, path) in reads {
+                    let client = |apis: &Vec<Api>| match token == listeners[0].token() {
+                        true => apis[at].with_token(apis[0].token()),
+                        false => apis[at].with_token(&token),
+                    };
+                    compare_answers(both.each_ref().map(client), &path);
+                }
+            }
+        };
+        tokio::task::spawn_blocking(compare).await.unwrap();
+        for copy in copies {
+            Box::pin(copy.stop()).await;
+        }
+    }
+
+    /// Returns a copy of the data directory, and a directory restored from the mirror.
+    fn copy_and_restore(&self, clock: &Clock) -> [Home; 2] {
+        let (original, restored) = (self.path("original"), self.path("restored"));
+        copy(self.home.dir(), &original);
+        mark_as_original(&original.join("journal"));
+        fs::create_dir(&restored).unwrap();
+        fs::set_permissions(&restored, original.metadata().unwrap().permissions()).unwrap();
+        for entry in fs::read_dir(&original).unwrap() {
+            let name = entry.unwrap().file_name().into_string().unwrap();
+            if KEPT.contains(&&*name) {
+                copy(&original.join(&name), &restored.join(&name));
+            } else {
+                assert!(
+                    REPLACEABLE.iter().any(|it| name.starts_with(it)),
+                    "{name} is not mirrored"
+                );
+            }
+        }
+        let homes = [original, restored].map(|dir| Home::open(&dir).unwrap());
+        compare_rows(&homes[0], &self.path("mirror"));
+        let demo = RawSetting { place: String::new(), key: "profile".into(), text: "demo".into() };
+        let settings = Settings::gather(vec![demo]).unwrap();
+        let report = restore(&homes[1], &settings, Some(&self.path("mirror")), (Run::Real, clock));
+        let report = report.unwrap();
+        assert!(
+            report.stopped.as_ref().is_none_or(|it| it.contains("stopped before")),
+            "{report:?}"
+        );
+        homes
+    }
+}
+
+fn copy(from: &Path, to: &Path) {
+    assert!(Command::new("cp").arg("-a").args([from, to]).status().unwrap().success());
+}
+
+/// Writes the marker without which a gateway takes a journal for a restored copy.
+fn mark_as_original(journal: &Path) {
+    let marker = journal.join("original");
+    let created = marker.metadata().unwrap().created().unwrap();
+    fs::write(marker, format!("{}\n", created.duration_since(UNIX_EPOCH).unwrap().as_nanos()))
+        .unwrap();
+}
+
+fn rows(db: &Connection, query: &str) -> Vec<Vec<Column>> {
+    let mut query = db.prepare(query).unwrap();
+    let width = query.column_count();
+    let rows = query.query_map((), |row| (0..width).map(|at| row.get(at)).collect());
+    rows.unwrap().map(Result::unwrap).collect()
+}
+
+/// Requires the mirror to have exactly the stores' tables, rows and keys.
+pub fn compare_rows(home: &Home, mirror: &Path) {
+    let [db, mirror] = [&db_file(home), mirror].map(|it| Connection::open(it).unwrap());
+    let catalogue = "SELECT name, type, sql FROM sqlite_master \
+                     WHERE tbl_name NOT IN ('mirror', 'mirror_item', 'mirror_commit') ORDER BY name";
+    assert_eq!(rows(&db, catalogue), rows(&mirror, catalogue));
+    for table in rows(&db, "SELECT name FROM sqlite_master WHERE type = 'table'") {
+        let Column::Text(table) = &table[0] else { panic!("{table:?}") };
+        let all = format!("SELECT * FROM {table} ORDER BY rowid");
+        assert_eq!(rows(&db, &all), rows(&mirror, &all), "{table}");
+    }
+    let (store, _) = Store::open(&journal_dir(home), StoreOptions::default()).unwrap();
+    let mut items = BTreeSet::new();
+    store
+        .for_each(|subject, key, value| _ = items.insert([subject, key, value].map(Vec::from)))
+        .unwrap();
+    let items: Vec<_> = items.into_iter().map(|it| Vec::from(it.map(Column::Blob))).collect();
+    assert!(
+        items == rows(&mirror, "SELECT * FROM mirror_item ORDER BY subject, key"),
+        "keys differ"
+    );
+}
+
+/// Requires equal answers. Both gateways may first have to finish their start-up jobs.
+fn compare_answers(apis: [Api; 2], path: &str) {
+    let deadline = Instant::now() + Duration::from_secs(20);
+    loop {
+        let [original, restored] = apis.each_ref().map(|api| {
+            let (status, mut answer) = api.get_unrecorded(path);
+            remove_exempt(&mut answer);
+            (status, answer)
+        });
+        if original == restored {
+            return;
+        }
+        assert!(
+            Instant::now() < deadline,
+            "{path} differs after a restore:\n{original:?}\n{restored:?}"
+        );
+        std::thread::sleep(Duration::from_millis(500));
+    }
+}
+
+fn remove_exempt(answer: &mut Value) {
+    match answer {
+        Value::Object(fields) => {
+            fields.retain(|name, _| !EXEMPT_FIELDS.contains(&&**name));
+            fields.values_mut().for_each(remove_exempt);
+        }
+        Value::Array(items) => {
+            items.retain(|it| it["path"] != "/v1/restore" && it["type"] != "books.restored");
+            items.iter_mut().for_each(remove_exempt);
+        }
+        _ => {}
+    }
+}
