@@ -21,7 +21,7 @@ export const FORMS = {
   "keys-end": [], "webhooks-replay": [], "webhooks-remove": [],
   grants: ["limit_minor", "cap_minor", "guarantee_minor", "expires_s", "claim_s", "credit", "bearer"], limits: ["limit_minor", "show_name"], "devices-label": ["label"], freezes: ["reason"],
   invitations: ["name", "currency", ...INVITED], "invitations-withdraw": [], "invitations-confirm": ["digits"],
-  "days-close": [], clearings: [], settle_window: ["currency", ...MOVES], receive_window: ["currency", ...MOVES], resume: ["lost"],
+  "days-close": [], clearings: [], settle_window: ["currency", ...MOVES], receive_window: ["currency", ...MOVES], resume: ["lost"], "restore-tasks-close": [],
   staff: ["login", "name", "role"], "staff-link": [], "staff-end": [],
   holders: ["phone", "email", "tier", "same_person"], "holders-approve": ["tier"], "holders-decline": [], "holders-link": [], "holders-tier": ["tier"], "holders-end": [],
   "holders-release": [], "holders-admit": [], "holders-guard": ["phone"], "holders-unguard": [], "accounts-check": [], "accounts-uncheck": [],

@@ -3,6 +3,7 @@
 import { at, to } from "/desk/address.js";
 import { useData } from "/desk/data.js";
 import { useRailTasks } from "/desk/rails/state.js";
+import { useRestoreTasks } from "/desk/restore.js";
 import { savesAll } from "/desk/role.js";
 import { dateOf, now, today } from "/desk/when.js";
 
@@ -48,6 +49,7 @@ export function useTasks(me) {
   const status = useData(at(["status"]), EVERY_MS);
   if (status.data) behind = status.at / 1000 - status.data.bank_time;
   const tasks = [
+    { name: "restore", screen: "today", href: to(["today"]), count: useRestoreTasks().total },
     ...useRailTasks(),
     { name: "unseen", screen: "deeds", href: unseen?.length === 1 ? to(["deeds", unseen[0].id]) : to(["deeds"], { unseen: true }), count: unseen?.length },
     { name: "old", href: to(["deeds"], { state: "waits" }), count: deeds.data?.deeds.filter(daysOld).length },
