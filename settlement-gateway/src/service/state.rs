@@ -11,7 +11,7 @@ use crate::base::rescan::DirtyRows;
 use crate::config;
 use std::net::SocketAddr;
 use std::sync::Mutex;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 /// Configuration and in-memory state shared by the service modules.
 #[derive(Debug)]
@@ -29,6 +29,8 @@ pub(crate) struct ServiceState {
     /// Held while pausing or resuming an account's outgoing payments, so that a customer's
     /// concurrent request cannot overwrite a pause set by the bank.
     pub(super) pause_lock: tokio::sync::Mutex<()>,
+    /// Whether the database's files may still hold erased rows.
+    pub(super) is_purge_due: AtomicBool,
     pub(super) days: day_close::DayCache,
     pub(super) later_events: LaterEventsCache,
     pub(super) owners: Mutex<DeviceOwners>,
@@ -54,6 +56,7 @@ impl ServiceState {
             passwords: Passwords::default(),
             generation: AtomicU64::new(0),
             pause_lock: tokio::sync::Mutex::default(),
+            is_purge_due: AtomicBool::new(true),
             days: day_close::DayCache::default(),
             later_events: LaterEventsCache::default(),
             owners: Mutex::default(),

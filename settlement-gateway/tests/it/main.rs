@@ -27,6 +27,7 @@ mod devices;
 mod drain;
 mod due;
 mod engines;
+mod erasure;
 mod events;
 mod external;
 mod facts;

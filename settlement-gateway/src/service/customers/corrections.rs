@@ -7,6 +7,7 @@ use crate::service::accounts::manage::{find, show_account};
 use crate::service::command::{Call, Command, act, change};
 use crate::service::compat::tokens;
 use crate::service::error::Problem;
+use crate::service::mandates::staff::check_no_minors;
 use crate::service::offline::cards;
 use crate::service::posting::holds;
 use crate::service::risk::auto_limits;
@@ -83,6 +84,7 @@ async fn close(Call { app, at: account, .. }: Call) -> Result<Account, Problem> 
     if limits.iter().any(|(_, standing)| !standing.in_force().is_zero()) {
         return Err(Problem::conflict("this account's devices have limits: set them to 0 first"));
     }
+    check_no_minors(&app, customer).await?;
     holds::cancel_bills_for(&app, customer).await?;
     recovery_records::record(&app, Fact::Closed { account: customer, at: app.clock.now() }).await?;
     show_account(&app, customer, row).await

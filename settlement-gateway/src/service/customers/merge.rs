@@ -9,6 +9,7 @@ use crate::service::Service;
 use crate::service::accounts::manage::{self, find};
 use crate::service::command::{Call, Command, act, change};
 use crate::service::error::Problem;
+use crate::service::mandates::staff::{check_no_minors, end_all};
 use crate::service::safety::erasure::erase_accounts;
 use crate::service::safety::recovery_records::{self, Access, Fact};
 use crate::storage::db::{customer_details, guardians, holders, notes};
@@ -104,8 +105,10 @@ async fn erase(Call { app, at: account, .. }: Call) -> Result<Done, Problem> {
             );
             return Err(Problem::conflict(detail));
         }
+        check_no_minors(&app, account).await?;
         all.push(account);
     }
+    end_all(&app, all.clone()).await?;
     let accounts = all.clone();
     let erased = app.with_db_at(move |db, now| {
         // Guardianships, pauses and shop verifications are also recorded in the journal. Clear them

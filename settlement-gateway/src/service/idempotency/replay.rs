@@ -15,6 +15,7 @@ use chacha20poly1305::aead::Aead;
 use chacha20poly1305::{ChaCha20Poly1305, KeyInit, Nonce};
 use data_encoding::BASE64;
 use futures::future::BoxFuture;
+use hundi_journal::account::CustomerId;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
@@ -47,8 +48,11 @@ struct Attempt {
     salt: [u8; 16],
     /// The public half of the bank's key, which may be rotated before a retry.
     sealing_key: [u8; 32],
-    /// Encrypted, in Base64.
+    /// Encrypted, in Base64. Empty once erased.
     response: Option<String>,
+    /// The account or customer that the response describes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    subject: Option<String>,
 }
 
 type Work = BoxFuture<'static, Result<Vec<u8>, Problem>>;
@@ -67,12 +71,19 @@ async fn run(app: &Service, request: KeyedRequest, work: Work) -> Result<Vec<u8>
     let (id, attempt) = (request.id, claim(app, request).await?);
     let cipher = cipher(app, attempt.salt, attempt.sealing_key).await?;
     if let Some(stored) = attempt.response {
+        if stored.is_empty() {
+            return Err(Problem::conflict(
+                "this request has already succeeded, and its customer has since been erased: do not repeat it",
+            ));
+        }
         let sealed = BASE64.decode(stored.as_bytes()).map_err(Problem::internal)?;
         return cipher.decrypt(&Nonce::default(), &*sealed).map_err(Problem::internal);
     }
     let done = work.await;
     let sealed = done.as_deref().ok().and_then(|it| cipher.encrypt(&Nonce::default(), it).ok());
-    let finished = Attempt { response: sealed.map(|it| BASE64.encode(&it)), ..attempt.clone() };
+    let (response, subject) =
+        (sealed.map(|it| BASE64.encode(&it)), done.as_deref().ok().and_then(subject));
+    let finished = Attempt { response, subject, ..attempt.clone() };
     let stored = app.with_db(move |db| match finished.response {
         Some(_) => ATTEMPTS.swap(db, &id, &attempt, &finished).map(drop),
         None => ATTEMPTS.forget(db, &id),
@@ -80,6 +91,12 @@ async fn run(app: &Service, request: KeyedRequest, work: Work) -> Result<Vec<u8>
     // The client needs the outcome even if it could not be stored.
     let _logged = stored.await;
     done
+}
+
+fn subject(response: &[u8]) -> Option<String> {
+    let json: serde_json::Value = serde_json::from_slice(response).ok()?;
+    let mut fields = ["/account", "/holder", "/accounts/0"].into_iter();
+    fields.find_map(|it| Some(json.pointer(it)?.as_str()?.to_owned()))
 }
 
 /// Returns a finished attempt, or starts one that no other request holds.
@@ -90,7 +107,14 @@ async fn claim(
     let (salt, sealing_key) = (random()?, app.sealing.0);
     for _ in 0..WAITS.0 {
         let current = app.with_db_at(move |db, now| {
-            let new = Attempt { fingerprint, started_at: now, salt, sealing_key, response: None };
+            let new = Attempt {
+                fingerprint,
+                started_at: now,
+                salt,
+                sealing_key,
+                response: None,
+                subject: None,
+            };
             let purge =
                 Deadline { at: now.saturating_add(KEPT_SECONDS), subject: Subject::Response, id };
             match ATTEMPTS.get(db, &id)? {
@@ -147,4 +171,21 @@ pub(crate) fn purge(db: &dyn Database, id: &[u8; 16], now: u64) -> Result<(), St
         Some(it) if it.started_at.saturating_add(KEPT_SECONDS) <= now => ATTEMPTS.forget(db, id),
         _ => Ok(()),
     }
+}
+
+/// Erases the responses that describe these accounts. Their keys stay used, so that a retry does
+/// not run again.
+pub(crate) fn erase(db: &dyn Database, accounts: &[CustomerId]) -> Result<(), StoreError> {
+    for (id, old) in ATTEMPTS.rest(db, &[])? {
+        if old
+            .subject
+            .as_ref()
+            .and_then(|it| it.parse().ok())
+            .is_some_and(|it| accounts.contains(&it))
+        {
+            let new = Attempt { response: Some(String::new()), subject: None, ..old.clone() };
+            ATTEMPTS.replace(db, &id, &old, &new)?;
+        }
+    }
+    Ok(())
 }

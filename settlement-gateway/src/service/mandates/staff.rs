@@ -2,9 +2,11 @@
 
 use super::lifecycle::{check_not_guardian, draft};
 use super::{approvals, list, load, load_all, not_found, policies, render};
+use crate::base::account_number::AccountNumber;
 use crate::base::merchant_category::{Category, Group};
 use crate::dto::mandates::{ApprovalResponse, MandateResponse, Role};
 use crate::dto::staff::Role::Reviewer;
+use crate::service::Service;
 use crate::service::accounts::manage;
 use crate::service::command::{Call, Command, change, read};
 use crate::service::error::Problem;
@@ -165,4 +167,28 @@ async fn set_guardian(
         account: ward.to_string(),
         mandate: kept.map(|it| CustomerId(it).to_string()),
     })
+}
+
+/// Fails if a minor's guardianship depends on this account. Ending it unasked would lift the
+/// minor's restrictions.
+pub(crate) async fn check_no_minors(app: &Service, account: CustomerId) -> Result<(), Problem> {
+    let all = load_all(app, vec![account]).await?;
+    let guards = |(it, role): &&(Mandate, Role)| {
+        it.kind == Kind::Minor && it.is_in_force() && *role == Role::Supervisor
+    };
+    let Some((mandate, _)) = all.iter().find(guards) else { return Ok(()) };
+    Err(Problem::conflict(format!(
+        "this customer is a minor's guardian: replace or remove the guardian of account {} first",
+        AccountNumber::from_account(&CustomerId(mandate.spender))
+    )))
+}
+
+/// Ends the delegations, guardianships and invitations of a customer who is being erased.
+pub(crate) async fn end_all(app: &Service, accounts: Vec<CustomerId>) -> Result<(), Problem> {
+    for (mandate, _) in load_all(app, accounts).await? {
+        if !mandate.has_ended() {
+            changes::record(app, &mandate, Change::Revoked).await?;
+        }
+    }
+    Ok(())
 }

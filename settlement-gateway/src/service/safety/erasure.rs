@@ -4,6 +4,7 @@
 use crate::recovery::named_grants;
 use crate::service::Service;
 use crate::service::error::Problem;
+use crate::service::idempotency::replay;
 use crate::storage::db::erase::{self, ErasureTarget};
 use hundi_journal::account::CustomerId;
 use hundi_journal::transaction::Key;
@@ -26,7 +27,7 @@ pub(crate) async fn erase_accounts(
     accounts: Vec<CustomerId>,
 ) -> Result<(), Problem> {
     let mut all = Vec::new();
-    for account in accounts {
+    for &account in &accounts {
         let snapshot = app.bank.ask(move |bank| {
             let devices = bank
                 .customers()
@@ -48,9 +49,26 @@ pub(crate) async fn erase_accounts(
         erase_named_grants(app, [&devices[..], &delegate_keys].concat()).await?;
         all.push(ErasureTarget { account, devices, delegate_keys, references });
     }
+    app.with_db(move |db| replay::erase(db, &accounts)).await?;
     app.with_db_at(move |db, now| erase::erase(db, &all, now)).await?;
     app.state.invalidate_caches();
+    purge(app).await;
     Ok(())
+}
+
+/// Repeats a purge that a reader, such as a backup, has blocked, or that a crash may have prevented.
+pub(crate) async fn purge_if_due(app: &Service) {
+    if app.state.is_purge_due.load(Ordering::SeqCst) {
+        purge(app).await;
+    }
+}
+
+/// Removes deleted rows from the database's files, or leaves that to [`purge_if_due`].
+async fn purge(app: &Service) {
+    app.state.is_purge_due.store(false, Ordering::SeqCst);
+    if !matches!(app.with_db(|db| db.purge_deleted()).await, Ok(true)) {
+        app.state.is_purge_due.store(true, Ordering::SeqCst);
+    }
 }
 
 /// Makes the mesh node refuse the unlapsed named grants of all erased customers. Peers would

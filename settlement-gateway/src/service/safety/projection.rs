@@ -97,13 +97,14 @@ pub(crate) async fn start(app: &Service) -> Result<(), StoreError> {
     })
 }
 
-/// Periodically writes the recovery records that were queued while the journal was full, and
-/// applies new journal events to the database. Runs until shutdown.
+/// Periodically writes the recovery records that were queued while the journal was full, applies
+/// new journal events to the database, and purges erased rows. Runs until shutdown.
 pub(crate) async fn run(app: Arc<Service>) {
     loop {
         if let Err(problem) = recovery_records::flush_outbox(&app).await.and(catch_up(&app).await) {
             tracing::debug!(?problem, "the database has not caught up with the journal");
         }
+        erasure::purge_if_due(&app).await;
         tokio::time::sleep(CATCH_UP_EVERY).await;
     }
 }

@@ -90,6 +90,21 @@ pub(crate) fn for_account(
     Ok([WAITING.about(db, &account.0)?, ANSWERED.about(db, &account.0)?].concat())
 }
 
+/// Applies `change` to every declined payment.
+pub(super) fn edit_refusals(
+    db: &dyn Database,
+    change: impl Fn(&mut Refusal),
+) -> Result<(), StoreError> {
+    for (id, old) in REFUSALS.rest(db, &[])? {
+        let mut new = old.clone();
+        change(&mut new);
+        if new != old {
+            REFUSALS.replace(db, &id, &old, &new)?;
+        }
+    }
+    Ok(())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,14 +1,14 @@
 //! Mandates: a supervisor's policy for a spender. In a delegation the spender pays from the
 //! supervisor's account; a minor pays from their own.
 //!
-//! All rows here are projected from the journal and contain no personal data.
+//! All rows here are projected from the journal. Their only personal data is a policy's area.
 
 pub(crate) use crate::dto::mandates::Kind;
 
 use super::collections::Collection;
 use super::mandate_log::{Change, Entry, Spend};
 use super::rows::SqlStatement;
-use super::{Database, customer_details, mandate_spending, payment_approvals};
+use super::{Database, customer_details, erase, mandate_spending, payment_approvals};
 use crate::base::policy::{Policy, Refusal};
 use crate::dto::mandates::{Party, Suspension, Via};
 use crate::storage::journal::StoreError;
@@ -99,6 +99,18 @@ pub(crate) fn of_spenders(
 ) -> Result<Vec<Id>, StoreError> {
     let all = MANDATES.all(db)?.into_iter();
     Ok(all.filter(|it| accounts.contains(&CustomerId(it.spender))).map(|it| it.id).collect())
+}
+
+/// Removes the area from the policies under which these accounts spend.
+pub(super) fn erase_areas(db: &dyn Database, accounts: &[CustomerId]) -> Result<(), StoreError> {
+    for old in of_accounts(db, accounts)? {
+        if old.policy.area.is_some() && accounts.contains(&CustomerId(old.spender)) {
+            let new =
+                Mandate { policy: Policy { area: None, ..old.policy.clone() }, ..old.clone() };
+            MANDATES.replace(db, &old.id, &old, &new)?;
+        }
+    }
+    Ok(())
 }
 
 pub(crate) fn accepted_ids(db: &dyn Database) -> Result<Vec<Id>, StoreError> {
@@ -226,7 +238,18 @@ pub(crate) fn apply_stmts(
     db: &dyn Database,
     entry: &Entry,
 ) -> Result<Vec<SqlStatement>, StoreError> {
-    let id = entry.mandate;
+    let (id, mut entry) = (entry.mandate, entry.clone());
+    let policy = match &mut entry.change {
+        Change::Invited(new) => Some((new.spender, &mut new.policy)),
+        Change::Policy(new) => find(db, &id)?.map(|it| (it.spender, &mut **new)),
+        _ => None,
+    };
+    // A replay of the journal must not bring back an erased customer's area.
+    if let Some((spender, policy)) = policy
+        && erase::is_erased(db, &CustomerId(spender))?
+    {
+        policy.area = None;
+    }
     if let Change::Invited(new) = &entry.change {
         let index = |account: Id| BY_ACCOUNT.adding(&[account, id].concat(), Some(account), &id);
         return Ok(vec![
@@ -271,7 +294,7 @@ pub(crate) fn apply_stmts(
         }
         _ => {}
     }
-    replay(&mut mandate, entry);
+    replay(&mut mandate, &entry);
     if mandate != before {
         statements.extend([MANDATES.forgetting(&id), MANDATES.adding(&id, Some(id), &mandate)?]);
     }

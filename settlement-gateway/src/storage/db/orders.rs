@@ -12,9 +12,10 @@ use crate::base::payment_id::PaymentId;
 use crate::dto::orders::{CaptureMethod, Failure, OrderItem, OrderStatus, PaymentMethod};
 use crate::storage::journal::StoreError;
 use borsh::{BorshDeserialize, BorshSerialize};
+use hundi_journal::account::CustomerId;
 use hundi_journal::hold::EscrowId;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) type Id = [u8; 16];
 
@@ -210,6 +211,18 @@ pub(crate) fn attempt(db: &dyn Database, key: &[u8]) -> Result<Option<Attempt>, 
 /// Finds an order by a payment's escrow account or offline entry.
 pub(crate) fn for_payment(db: &dyn Database, key: &[u8]) -> Result<Option<Order>, StoreError> {
     attempt(db, key)?.map_or(Ok(None), |it| find(db, &it.order))
+}
+
+/// Lists the payer and reference of every online payment into a shop's orders, even if it was
+/// returned. Reads all payments, unless the shop has no orders.
+pub(super) fn online_payments(
+    db: &dyn Database,
+    shop: &CustomerId,
+) -> Result<Vec<(CustomerId, Id)>, StoreError> {
+    let orders = BTreeSet::from_iter(DETAILS.ids(db, &shop.0)?);
+    let all = if orders.is_empty() { Vec::new() } else { ATTEMPTS.all(db)? };
+    let own = all.into_iter().filter(|it| orders.contains(&it.order[..]));
+    Ok(own.filter_map(|it| it.payment.payer.map(CustomerId).zip(it.payment.reference())).collect())
 }
 
 /// Returns the uncaptured amounts of orders' payments and external payments. They no longer count
