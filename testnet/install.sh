@@ -146,6 +146,7 @@ for need; do
     mount) packages e2fsprogs mount python3 ;;
     postgres) install_postgres ;;
     patroni) install_patroni ;;
+    pgbackrest) install_postgres && packages pgbackrest ;;
     softhsm) packages softhsm2 ;;
     brokers) install_brokers ;;
     dpkg) packages binutils systemd ;;

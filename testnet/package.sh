@@ -125,7 +125,7 @@ root=$work/hundi-gateway
 install -d "$root/usr/lib/systemd/system" "$root/usr/lib/sysusers.d" "$root/usr/share/hundi-gateway"
 sed 's,/usr/local/bin/,/usr/bin/,' docs/deploy/hundi-gateway.service >"$root/usr/lib/systemd/system/hundi-gateway.service"
 echo 'u hundi-gateway - "hundi settlement gateway" /var/lib/hundi-gateway' >"$root/usr/lib/sysusers.d/hundi-gateway.conf"
-install -m 644 docs/deploy/gateway.toml "$root/usr/share/hundi-gateway/gateway.toml"
+install -m 644 docs/deploy/{gateway.toml,pgbackrest.conf,postgresql-archive.conf} "$root/usr/share/hundi-gateway"
 # The gateway looks for its page beside itself.
 cp -r "$speaks/page" "$root/usr/share/hundi-gateway/page"
 install -m 755 /dev/stdin "$root/DEBIAN/postinst" <<'SCRIPT'
@@ -134,6 +134,11 @@ set -e
 [ "$1" = configure ] || exit 0
 systemd-sysusers --root="${DPKG_ROOT:-/}" hundi-gateway.conf
 install -d -m 700 "${DPKG_ROOT:-}/var/lib/hundi-gateway"
+if [ ! -e "${DPKG_ROOT:-}/var/lib/hundi-gateway/genesis" ]; then
+    echo "hundi-gateway: a new bank needs a mirror on a second disk. Mount it at /mnt/second,"
+    echo "  run: install -d -m 700 -o hundi-gateway /mnt/second/hundi"
+    echo "  and give 'init' the option: --mirror /mnt/second/hundi/mirror.sqlite"
+fi
 if [ -z "$DPKG_ROOT" ]; then
     chown hundi-gateway:hundi-gateway /var/lib/hundi-gateway
     if [ -d /run/systemd/system ]; then

@@ -40,6 +40,7 @@ bootstrap:
       use_pg_rewind: true
       parameters:
         synchronous_commit: "on"
+        # Standbys also copy mistakes. For point-in-time recovery, add the settings of postgresql-archive.conf here.
         # Commits stall until a silent synchronous standby is dropped. The default is a minute.
         wal_sender_timeout: 10s
         wal_receiver_timeout: 10s
