@@ -40,6 +40,7 @@ pub(crate) static NEEDS: &[Need] = &[
     need("patroni", "packages etcd-server, python3-etcd, patroni, openssl and postgresql", |_| {
         ["etcd", "patroni", "openssl"].into_iter().all(on_path) && shell(POSTGRES_PROBE)
     }),
+    need("pgbackrest", "package pgbackrest", |_| on_path("pgbackrest")),
     need("namespaces", "root or unprivileged user namespaces, and package iproute2", |_| {
         shell(NAMESPACES_PROBE)
     }),

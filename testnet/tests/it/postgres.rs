@@ -4,6 +4,7 @@
 mod engine;
 mod gateways;
 mod others;
+mod pgbackrest;
 mod proxy;
 mod released;
 mod replication;
