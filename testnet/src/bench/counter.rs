@@ -121,6 +121,12 @@ pub(super) fn open(dir: &Path, home: &Path) -> Result<(Process, SocketAddr)> {
 
 /// Like [`open`], with the given gateway binary.
 pub(super) fn open_with(binary: &Path, dir: &Path, home: &Path) -> Result<(Process, SocketAddr)> {
+    init(binary, dir, home, "")?;
+    start(binary, dir, home)
+}
+
+/// Creates a bank with further `settings`.
+pub(super) fn init(binary: &Path, dir: &Path, home: &Path, settings: &str) -> Result<()> {
     let init = ["init", "--network", "counter", "--bank", "1", "--name", "Bank"];
     let _made: Value = run_json(binary, home, &init)?;
     // Nobody opens the page here.
@@ -129,10 +135,9 @@ pub(super) fn open_with(binary: &Path, dir: &Path, home: &Path) -> Result<(Proce
     for (name, text) in [("index.html", ""), ("hundi.wasm", ""), ("keeper.js", "\"THE SET\"")] {
         std::fs::write(page.join(name), text)?;
     }
-    let settings = home.join("gateway.toml");
-    let before = std::fs::read_to_string(&settings)?;
-    std::fs::write(&settings, format!("{before}\npeople_page = {page:?}\n"))?;
-    start(binary, dir, home)
+    let file = home.join("gateway.toml");
+    let before = std::fs::read_to_string(&file)?;
+    Ok(std::fs::write(&file, format!("{before}\npeople_page = {page:?}\n{settings}"))?)
 }
 
 /// Starts the gateway that [`open`] has set up.
