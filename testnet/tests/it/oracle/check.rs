@@ -52,8 +52,12 @@ impl Observed {
                         + orders::in_review(model, customer).sum::<u64>(),
                 ),
                 ("in bills", in_bills, bills::held(model, customer)),
-                ("reserved", number(&account["reserved_minor"]), offline::held(model, customer)),
-                ("of debt", number(&account["owes_minor"]), 0),
+                (
+                    "reserved",
+                    number(&account["reserved_minor"]),
+                    offline::reserved(model, customer),
+                ),
+                ("of debt", number(&account["owes_minor"]), offline::drawn(model, customer)),
             ] {
                 ensure!(
                     seen == expected,
@@ -95,4 +99,15 @@ pub(super) fn orders(client: &Client, model: &Model) -> Result<()> {
         let request = Request::staff(format!("/v1/orders/{}", order.id), Value::Null);
         order.check(model.now, &client.ok(0, &request)?)
     })
+}
+
+pub(super) fn other_bank(client: &Client, model: &Model) -> Result<()> {
+    let banks = client.ok(0, &Request::staff("/v1/clearings", Value::Null))?;
+    let (owed, expected) =
+        (&banks["banks"][0]["dues"]["INR"]["owed_minor"], model.due_to_other_bank);
+    ensure!(
+        owed.as_u64().unwrap_or(0) == expected,
+        "the other bank is owed {owed}, expected {expected}"
+    );
+    Ok(())
 }

@@ -4,6 +4,7 @@ use super::host::Gateway;
 use super::http::{Client, Request};
 use super::model::DAY;
 use anyhow::{Result, ensure};
+use hundi_ledger::sign::SecretKey;
 use hundi_testnet::town::paths::Binaries;
 use hundi_testnet::town::postgres::Server;
 use serde_json::{Value, json};
@@ -61,7 +62,9 @@ impl Cluster {
         let mut compiler = Command::new("cc");
         compiler.args(["-shared", "-fPIC", "-o", "clock.so", "clock.c"]);
         ensure!(compiler.current_dir(&cluster.root).status()?.success(), "cannot compile clock.c");
-        cluster.command(&["init", "--network", "test", "--bank", "1", "--name", "Sahakari"])?;
+        let other = format!("2:{}:Laxmi", SecretKey::from_seed(&[2; 32]).public());
+        let init = ["init", "--network", "test", "--bank", "1", "--name", "Sahakari"];
+        cluster.command(&[&init[..], &["--peer-bank", &other]].concat())?;
         fs::rename(cluster.dir(0), cluster.path("safe"))?;
         cluster.install()?;
         cluster.start()?;

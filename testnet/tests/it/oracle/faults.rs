@@ -3,15 +3,16 @@
 use super::action::{Action, Feature, Generator, Retry};
 use super::cluster::Cluster;
 use super::host::Gateway;
-use super::http::{Request, Response};
+use super::http::{Request, Response, list};
 use super::model::{CUSTOMERS, DAY, HOUR};
 use super::run::Run;
 use super::{FEATURES, offline, payments, requests, tokens, vouchers};
 use anyhow::{Result, ensure};
 use hundi_node::container;
-use serde_json::Value;
+use hundi_transports::conformance::PATIENCE;
+use serde_json::{Value, json};
 use std::sync::Barrier;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 pub(super) struct Fault {
@@ -27,6 +28,7 @@ pub(super) const FAULTS: &[Fault] = &[
     Fault { name: "retry", weights: [10, 10], restarts: false, inject: retry },
     Fault { name: "race", weights: [6, 40], restarts: false, inject: race },
     Fault { name: "time", weights: [2, 2], restarts: false, inject: pass_time },
+    Fault { name: "clearing", weights: [3, 3], restarts: false, inject: clear },
     Fault { name: "backup", weights: [1, 1], restarts: false, inject: back_up },
     Fault { name: "wrong-clock", weights: [1, 1], restarts: true, inject: wrong_clock },
     Fault { name: "kill", weights: [3, 3], restarts: true, inject: kill },
@@ -133,6 +135,22 @@ fn wrong_clock(run: &mut Run) -> Result<bool> {
     run.check().map(|()| true)
 }
 
+/// Signs the clearings for the other bank, keeps their file, and pays a part of them.
+fn clear(run: &mut Run) -> Result<bool> {
+    if run.model.due_to_other_bank == 0 {
+        return Ok(false);
+    }
+    let (client, paid) = (&run.cluster.client, run.draw.within(1..=run.model.due_to_other_bank));
+    client.ok(0, &Request::staff("/v1/clearings/2", json!({})))?;
+    let (_, file) = client.send_once(0, &Request::staff("/v1/clearings/2?from=0", Value::Null))?;
+    fs::write(run.cluster.path("clearings"), file)?;
+    let window =
+        json!({ "kind": "settle_window", "bank": 2, "currency": "INR", "amount_minor": paid });
+    client.ok(0, &Request::staff("/v1/operations", window))?;
+    run.model.due_to_other_bank -= paid;
+    run.check().map(|()| true)
+}
+
 pub(super) fn back_up(run: &mut Run) -> Result<bool> {
     run.backup = run.model.clone();
     run.cluster.command(&["backup", "backup"]).map(|()| true)
@@ -187,12 +205,26 @@ fn rebuild(run: &mut Run, are_phones_late: bool) -> Result<()> {
     run.cluster.command(&["rebuild", "--from-backup", "backup"])?;
     let args = ["rebuild", "phones", "--operations=operations-0", "--operations=operations-1"];
     match run.cluster.command(&args[..2 + run.cluster.size()]) {
-        Err(error) if are_phones_late && error.to_string().contains("booked as its debt") => {}
+        // Debts and windows wait for the payments.
+        Err(error) if are_phones_late && error.to_string().contains("MISSING") => {}
         rebuilt => rebuilt?,
     }
     start_restored(run)?;
     let file = container::encode(late.iter().map(Vec::as_slice))?;
-    run.cluster.client.ok(0, &Request::upload("/v1/entries", file)).map(drop)
+    run.cluster.client.ok(0, &Request::upload("/v1/entries", file))?;
+    if let Ok(clearings) = fs::read(run.cluster.path("clearings")) {
+        run.cluster.client.ok(0, &Request::upload("/v1/clearings", clearings))?;
+    }
+    offline::rebuild(&mut run.model, &run.backup);
+    let deadline = Instant::now() + PATIENCE;
+    loop {
+        let tasks = run.cluster.read("/v1/restore-tasks")?;
+        if list(&tasks["tasks"]).iter().all(|it| it["kind"] == "manual") {
+            return Ok(());
+        }
+        ensure!(Instant::now() < deadline, "tasks do not end by themselves: {tasks}");
+        thread::sleep(Duration::from_millis(100));
+    }
 }
 
 fn lose_register(run: &mut Run) -> Result<bool> {

@@ -22,6 +22,7 @@ pub(super) struct Model {
     pub(super) is_racing: bool,
     /// Each customer's money, including the part that is held.
     pub(super) owned: [u64; CUSTOMERS],
+    pub(super) due_to_other_bank: u64,
     pub(super) paused: [bool; CUSTOMERS],
     /// The first successful response for each idempotency key.
     responses: BTreeMap<String, Value>,

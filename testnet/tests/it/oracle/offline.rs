@@ -4,7 +4,9 @@
 use super::action::{Action, Draw, Feature, Retry, operation};
 use super::http::{Request, number};
 use super::model::{Customer, DAY, Model};
+use super::tokens;
 use anyhow::ensure;
+use hundi_ledger::id::{AuthorId, BankNumber};
 use hundi_ledger::record::receipt::PayeeVerdict;
 use hundi_node::container;
 use hundi_people::Payee;
@@ -12,7 +14,7 @@ use serde_json::json;
 
 pub(super) const FEATURE: Feature = Feature {
     operations: &[
-        operation("grant", 2, grant, &["issued"]),
+        operation("grant", 2, grant, &["issued", "issued on credit"]),
         operation("hand-in", 5, hand_in, &["settled", "returned", "rejected_late"]),
     ],
     held,
@@ -34,6 +36,7 @@ const CLAIM_PERIOD: u64 = 5 * DAY;
 #[derive(Clone)]
 pub(super) struct Grant {
     from: Customer,
+    is_credit: bool,
     reserve: u64,
     until: u64,
     promises: Vec<Promise>,
@@ -41,11 +44,12 @@ pub(super) struct Grant {
 
 #[derive(Clone)]
 struct Promise {
-    to: Customer,
+    /// `None` for a payee at the other bank.
+    to: Option<Customer>,
     amount: u64,
     is_refused: bool,
     /// The entry, and its payee's receipt.
-    items: [Vec<u8>; 2],
+    items: Vec<Vec<u8>>,
     outcome: Option<&'static str>,
 }
 
@@ -55,13 +59,33 @@ impl Grant {
     }
 }
 
-pub(super) fn held(model: &Model, customer: Customer) -> u64 {
-    model
-        .grants
-        .iter()
-        .filter(|it| it.from == customer && model.now < it.until)
-        .map(|it| it.reserve)
-        .sum()
+fn live(model: &Model, customer: Customer) -> impl Iterator<Item = &Grant> {
+    model.grants.iter().filter(move |it| it.from == customer && model.now < it.until)
+}
+
+/// The part of the customer's own money that is reserved.
+fn held(model: &Model, customer: Customer) -> u64 {
+    live(model, customer).filter(|it| !it.is_credit).map(|it| it.reserve).sum()
+}
+
+/// The customer's reserves, including those on credit.
+pub(super) fn reserved(model: &Model, customer: Customer) -> u64 {
+    live(model, customer).map(|it| it.reserve).sum()
+}
+
+/// The credit that the customer has drawn.
+pub(super) fn drawn(model: &Model, customer: Customer) -> u64 {
+    let lent = model.grants.iter().filter(|it| it.from == customer && it.is_credit);
+    lent.map(|it| LIMIT - it.reserve).sum()
+}
+
+/// No record says that a grant is on credit, so a rebuild funds those after the backup from the
+/// account. What the customer owns, less what they owe, stays the same.
+pub(super) fn rebuild(model: &mut Model, backup: &Model) {
+    for grant in model.grants.iter_mut().skip(backup.grants.len()).filter(|it| it.is_credit) {
+        grant.is_credit = false;
+        model.owned[grant.from] -= LIMIT - grant.reserve;
+    }
 }
 
 /// The items that the bank has decided, which phones keep for a recovery.
@@ -72,30 +96,44 @@ pub(super) fn decided_items(model: &Model) -> impl Iterator<Item = &Vec<u8>> {
 
 fn grant(model: &Model, draw: &mut Draw) -> Option<Action> {
     let from = draw.customer();
-    if held(model, from) > 0 || !model.obstacles(from, LIMIT).is_empty() {
+    if reserved(model, from) > 0 || !model.obstacles(from, LIMIT).is_empty() {
         return None;
     }
-    let sales = [(); 3].map(|()| (draw.other_than(from), draw.amount(), draw.one_in(4)));
+    let is_credit = tokens::PAYERS.contains(&from) && draw.one_in(2);
+    let sales = [true, false, false].map(|is_foreign| {
+        let to = draw.other_than(from);
+        (to, is_foreign, draw.amount(), !is_credit && !is_foreign && draw.one_in(4))
+    });
     let phones = draw.phones.clone();
     let body = json!({
         "account": draw.accounts[from], "author": phones[from].lock().unwrap().author.to_string(),
-        "limit_minor": LIMIT, "expires_s": LIFE, "claim_s": CLAIM_PERIOD,
+        "limit_minor": LIMIT, "expires_s": LIFE, "claim_s": CLAIM_PERIOD, "credit": is_credit,
     });
     // Signing is a side effect, but an action that is never retried is judged only once.
     let action = Action::new(Request::staff("/v1/grants", body), move |model, response| {
         response.expect(200)?;
         let serial = u16::try_from(number(&response.body["serial"]))?;
-        let promises = sales.map(|(to, amount, is_refused)| {
+        let promises = sales.map(|(to, is_foreign, amount, is_refused)| {
             let payee = phones[to].lock().unwrap();
-            let made = phones[from].lock().unwrap().pay_under(serial, Payee::from(&*payee), amount);
+            let own = Payee::from(&*payee);
+            let author = AuthorId { bank: BankNumber(1 + u16::from(is_foreign)), ..own.author };
+            let made =
+                phones[from].lock().unwrap().pay_under(serial, Payee { author, ..own }, amount);
             let verdict =
                 if is_refused { PayeeVerdict::RefusedDeclined } else { PayeeVerdict::Accepted };
-            let receipt = payee.receipt(&made, verdict);
-            Promise { to, amount, is_refused, items: [made.item, receipt], outcome: None }
+            let receipt = (!is_foreign).then(|| payee.receipt(&made, verdict));
+            let items = [made.item].into_iter().chain(receipt).collect();
+            Promise { to: (!is_foreign).then_some(to), amount, is_refused, items, outcome: None }
         });
         let until = model.now + LIFE + CLAIM_PERIOD;
-        model.grants.push(Grant { from, reserve: LIMIT, until, promises: promises.into() });
-        Ok("issued")
+        model.grants.push(Grant {
+            from,
+            is_credit,
+            reserve: LIMIT,
+            until,
+            promises: promises.into(),
+        });
+        Ok(if is_credit { "issued on credit" } else { "issued" })
     });
     Some(action.retry(Retry::Never))
 }
@@ -116,7 +154,13 @@ fn handing_in(model: &Model, at: usize, place: usize) -> Action {
             None if model.now >= until => "rejected_late",
             None => {
                 model.grants[at].reserve -= amount;
-                model.transfer(from, if is_refused { from } else { to }, amount);
+                if !model.grants[at].is_credit {
+                    model.owned[from] -= amount;
+                }
+                match if is_refused { Some(from) } else { to } {
+                    Some(payee) => model.owned[payee] += amount,
+                    None => model.due_to_other_bank += amount,
+                }
                 if is_refused { "returned" } else { "settled" }
             }
         };

@@ -116,7 +116,9 @@ impl Run {
                     .iter()
                     .filter(|feature| feature.operations.iter().any(|other| other.name == it.name));
                 let mut related = own.flat_map(|feature| feature.operations);
+                let is_cleared = self.reached.contains_key(&("clearing", "done"));
                 ["deposit", "resume"].contains(&it.name)
+                    || !is_cleared && ["grant", "hand-in"].contains(&it.name)
                     || related.any(|other| self.missing(Card::Operation(other)).is_some())
             }
         }
@@ -234,6 +236,7 @@ impl Run {
     /// Checks all money after something that is no request.
     pub(super) fn check(&mut self) -> Result<()> {
         self.judge(&[])?;
+        check::other_bank(&self.cluster.client, &self.model)?;
         check::orders(&self.cluster.client, &self.model)?;
         check::sheets(&self.cluster.client, &self.model, &self.draw.accounts)
     }
