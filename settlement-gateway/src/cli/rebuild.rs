@@ -314,7 +314,7 @@ fn add_unrecovered(report: &mut Report, unnamed: &[CustomerId]) {
     report.text += &paragraph(
         "NOT REBUILT  ",
         &format!(
-            "These are only as recent as the customer database or its backup: {kinds}. See docs/operating/recovery.md"
+            "These are only as recent as the customer database or its backup: {kinds}. See docs/operating/rebuild.md"
         ),
     );
     report.json["unnamed_accounts"] = unnamed.iter().map(CustomerId::to_string).collect();

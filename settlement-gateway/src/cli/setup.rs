@@ -97,8 +97,8 @@ pub(super) fn init(dir: &Path, args: InitArgs) -> Result<Report, Failure> {
     }
     let advice = match &mirror {
         Some(mirror) => format!(
-            "The books are mirrored to {mirror}. Keep a copy of this directory's present files on \
-             another machine: a restore needs them."
+            "The books are mirrored to {mirror}. A restore also needs genesis, certificates, \
+             gateway.toml and the keys: keep copies on another machine."
         ),
         None => format!(
             "Before the first customer, add mirror = \"/OTHER/DISK/mirror.sqlite\" to {}. Without a \

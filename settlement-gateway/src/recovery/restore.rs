@@ -12,14 +12,14 @@ use crate::base::clock::Clock;
 use crate::config::settings::Settings;
 use crate::keys::{self, SETTINGS_FILE};
 use crate::storage::db::server_time;
-use crate::storage::journal::{JournalLocation, Unit, restore_detection};
+use crate::storage::journal::{JournalLocation, Unit, open_with_db, restore_detection};
 use crate::storage::mirror::{self, MirrorError, Positions};
 use crate::storage::paths::{DB_FILE_NAME, db_file, journal_dir};
 use crate::storage::stale_marker;
 use hundi_journal::bank::Bank;
 use hundi_journal::input::{Input, Keys};
 use hundi_journal::limits::ITEMS_PER_SUBMISSION_MAX;
-use hundi_ledger::id::{BankNumber, Hash};
+use hundi_ledger::id::{BankNumber, Hash, NetworkId};
 use hundi_ledger::record::item::Item;
 use hundi_node::home::{Home, HomeError};
 use hundi_node::store::{Store, StoreOptions};
@@ -65,13 +65,15 @@ pub fn restore(
     (run, clock): (Run, &Clock),
 ) -> Result<RestoreReport, RebuildError> {
     let loaded = keys::load_with(home, &settings.access)?;
-    // This also fails early if a gateway is running here.
-    let mut signed = if run == Run::Real { read_node_store(home)? } else { Vec::new() };
+    let node_store = read_node_store(home);
+    let is_live = run == Run::Dry && node_store.is_err();
+    // Its lock keeps a real restore away from a running gateway.
+    let mut signed = if is_live { Vec::new() } else { node_store? };
     if let Some(path) = settings.operations_file() {
         signed.extend(records::read(path).map_err(failed_at(path))?);
     }
     let restore =
-        Restore { home, settings, run, clock: clock.guarded(), keys: loaded.keys, signed };
+        Restore { home, settings, run, clock: clock.guarded(), keys: loaded.keys, signed, is_live };
     if settings.store() != JournalLocation::Directory {
         if let Some(file) = file {
             return Err(refusal(
@@ -107,6 +109,8 @@ struct Restore<'a> {
     keys: Keys,
     /// Copies of the bank's signed records from outside the journal, among other values.
     signed: Vec<Vec<u8>>,
+    /// Whether this is a dry run beside a running gateway, whose files move ahead of any snapshot.
+    is_live: bool,
 }
 
 impl Restore<'_> {
@@ -119,7 +123,8 @@ impl Restore<'_> {
     ) -> Result<RestoreReport, RebuildError> {
         let (home, network) = (self.home, self.home.network()?);
         let (journal, db) = (staging.join(JOURNAL), staging.join(DB_FILE_NAME));
-        let extracted = mirror::extract(source, (network.id(), number), (&journal, &db));
+        let network_id = network.id();
+        let extracted = mirror::extract(source, (network_id, number), (&journal, &db));
         let extracted = extracted.map_err(MirrorError::widen::<RebuildError>)?;
         let open = |journal: &Path, db: &Path| {
             Target::open_at(&JournalLocation::Directory, (journal, db), own, (network, number))
@@ -137,7 +142,11 @@ impl Restore<'_> {
             None => drop(extracted),
         }
         let unpacked = home.dir().join(UNPACKED);
-        let set_aside = install(home.dir(), staging, &unpacked).map_err(failed_at(home.dir()))?;
+        let mut set_aside =
+            install(home.dir(), staging, &unpacked).map_err(failed_at(home.dir()))?;
+        if let Some(blank) = set_aside.take_if(|folder| is_blank(folder, network_id)) {
+            remove_folder(&blank).map_err(failed_at(&blank))?;
+        }
         let report = self.resume(&open(&journal_dir(home), &db_file(home))?)?;
         restore_detection::mark(&journal_dir(home))?;
         fs::remove_dir(&unpacked).map_err(failed_at(&unpacked))?;
@@ -158,12 +167,12 @@ impl Restore<'_> {
             verify::audit(journal, target.network.id(), target.number, Some((events, head)));
         let (findings, was_stopped) = (audit?.findings, bank.fault().is_some());
         let mut stale = stale_marker::load_active(db)?;
-        if journal.is_shared() {
+        if journal.is_shared() && !self.is_live {
             let high_water =
                 HighWater::open(self.home.dir(), Arc::clone(&target.db), self.clock.clone())?;
             stale = high_water.find_loss(journal, &bank)?.or(stale);
         }
-        if let Some(path) = self.settings.operations_file() {
+        if let Some(path) = self.settings.operations_file().filter(|_| !self.is_live) {
             let found = stale_journal::find(path, (&bank, &tasks::deferred(db)?), false);
             // Logs that an operator has already dealt with precede the current one.
             let found = found.map_err(failed_at(path))?.filter(|it| it.files.contains(path));
@@ -258,6 +267,14 @@ fn install(dir: &Path, staging: &Path, unpacked: &Path) -> io::Result<Option<Pat
     }
     names[..2].iter().try_for_each(|name| fs::rename(unpacked.join(name), dir.join(name)))?;
     fs::File::open(dir)?.sync_all().map(|()| aside)
+}
+
+/// Whether a folder has only the empty stores that a refused start leaves.
+fn is_blank(folder: &Path, network: NetworkId) -> bool {
+    let (dir, file) = (folder.join(JOURNAL), folder.join(DB_FILE_NAME));
+    open_with_db(&JournalLocation::Directory, &dir, &file, network).is_ok_and(|(journal, db)| {
+        matches!(journal.event(1), Ok(None)) && db.accounts().is_ok_and(|it| it.is_empty())
+    })
 }
 
 fn remove_folder(folder: &Path) -> io::Result<()> {

@@ -41,16 +41,22 @@ impl Api {
 
     pub fn get(&self, path: &str) -> (u16, Value) {
         restore_check::record(&self.base, &self.token, path);
-        self.get_unrecorded(path)
+        finish(Ok(self.send_get(path))).unwrap()
     }
 
+    /// Like [`Api::get`], without checking the response's form. A body that is not JSON is null.
     pub fn get_unrecorded(&self, path: &str) -> (u16, Value) {
+        let mut response = self.send_get(path);
+        (response.status().as_u16(), response.body_mut().read_json().unwrap_or_default())
+    }
+
+    fn send_get(&self, path: &str) -> ureq::http::Response<ureq::Body> {
         let send = || {
             let request = self.agent.get(format!("{}{path}", self.base));
             request.header("authorization", format!("Bearer {}", self.token)).call()
         };
         // The server may close a pooled connection after refusing a request whose body it has not read.
-        finish(send().or_else(|_| send())).unwrap()
+        send().or_else(|_| send()).unwrap()
     }
 
     pub fn post(&self, path: &str, body: &Value) -> (u16, Value) {

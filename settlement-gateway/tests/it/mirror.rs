@@ -75,7 +75,8 @@ fn restore_brings_back_payments_and_decisions_and_resumes() {
 
     bank.lose_directory();
     fails(&bank.dir, &["run", "--no-mdns"], 2, "run `hundi-gateway restore`");
-    assert_eq!(json(&bank.dir, &["restore"])["complete"], true);
+    let restored = json(&bank.dir, &["restore"]);
+    assert_eq!((&restored["complete"], &restored["set_aside"]), (&json!(true), &Value::Null));
     let (_process, api) = bank.start();
     assert_eq!(state(&api), before);
     api.submit(&payment);

@@ -222,7 +222,7 @@ fn a_register_that_was_lost_comes_back_alone() {
 
 /// The commands of the manual, by heading.
 fn manual() -> Vec<(String, Vec<String>)> {
-    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/operating/recovery.md");
+    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/operating/rebuild.md");
     let page = fs::read_to_string(page).unwrap();
     let sections = page.split("\n### ").skip(1);
     let typed = sections.filter_map(|section| {

@@ -1,5 +1,5 @@
 //! An old copy of a bank's books: how it comes to be in the place of the books, and what the bank's
-//! operator does about it. `docs/operating/recovery.md` has the procedure: a bank that meets its own later
+//! operator does about it. `docs/operating/rebuild.md` has the procedure: a bank that meets its own later
 //! records stops, and so does one whose file of operations says more than its books. If the newer
 //! books are found, they are put back. Else what the file says is taken over by rebuilding. For
 //! what was signed from the copy in the meantime, the bank is resumed above what it met.

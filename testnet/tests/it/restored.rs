@@ -58,7 +58,11 @@ fn lose_a_payment(goes_on: impl FnOnce(&mut World, &dyn Fn(&str) -> Output)) {
 #[test]
 fn what_a_restored_bank_has_lost_comes_back_after_it_was_rebuilt() {
     lose_a_payment(|world, run| {
-        assert_eq!(run("rebuild").status.code(), Some(1), "the payment is missing");
+        let rebuilt = run("rebuild");
+        assert!(
+            rebuilt.status.success()
+                && String::from_utf8_lossy(&rebuilt.stdout).contains("MISSING")
+        );
         turn_on(world);
     });
 }

@@ -275,6 +275,11 @@ impl Instruction {
         Self::unchecked(operation.reference, Input::Operate(operation))
     }
 
+    /// Books an operation that a rebuild deferred. It passed its checks before the data loss.
+    pub(crate) fn deferred(operation: Operation) -> Self {
+        Self::unchecked(operation.reference, Input::Operate(operation))
+    }
+
     /// Redeems a voucher. The payer was checked when the voucher was issued, so pausing their
     /// account later must not block the merchant's payment.
     pub(crate) fn redemption(

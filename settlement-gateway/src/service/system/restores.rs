@@ -6,9 +6,9 @@ use crate::dto::staff::Role::Admin;
 use crate::recovery::tasks::{TASKS, Task, Trigger};
 use crate::service::command::{Call, Command, act, read};
 use crate::service::error::Problem;
+use crate::service::posting::instruction::Instruction;
 use crate::service::{Service, parse};
 use hundi_api::Done;
-use hundi_journal::input::Input;
 use hundi_ledger::id::{PublicKey, Serial};
 use hundi_node::money::show;
 use std::sync::Arc;
@@ -93,7 +93,7 @@ async fn complete(app: &Service, task: &Task) -> Result<bool, Problem> {
         None => false,
         Some(Trigger::Operation(operation)) => {
             let operation = operation.operation(app.number).map_err(Problem::internal)?;
-            app.bank.handle(vec![Input::Operate(operation)]).await.is_ok()
+            app.bank.handle(vec![Instruction::deferred(operation).input]).await.is_ok()
         }
         Some(Trigger::Payments { author, grant }) => {
             let (author, serial) = (PublicKey(*author), Serial(*grant));

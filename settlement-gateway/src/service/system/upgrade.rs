@@ -95,7 +95,7 @@ async fn activate(app: &Service) -> Result<(), Problem> {
     if frozen > 0 {
         tracing::error!(
             frozen,
-            "holds are frozen, because their terms are lost: see docs/operating/recovery.md"
+            "holds are frozen, because their terms are lost: see docs/operating/rebuild.md"
         );
     }
     if holds::unconverted(app).await?.len() > frozen {

@@ -1,3 +1,5 @@
+//! Tests of the mirror's commit order, recovery and refusals.
+
 use super::*;
 use crate::storage::db::collections::Collection;
 use crate::storage::journal::embedded::{HEAD, HEAD_KEY};

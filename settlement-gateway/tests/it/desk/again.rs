@@ -42,6 +42,7 @@ fn again(who: &Api, deed: &Value) -> (u16, Value) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_deed_that_was_cut_off_is_finished_by_whoever_may_ask_for_it() {
+    crate::gateway::restore_check::bypass_mirror();
     let dir = tempfile::tempdir().unwrap();
     let home = init(&dir.path().join("bank"));
     let gateway = Running::start(&home).await;

@@ -2,7 +2,7 @@
 //! restored into an empty directory, and must equal the original. So a feature is covered by its
 //! ordinary tests, and needs no recovery code.
 
-use super::Running;
+use super::{Running, wait_for};
 use crate::client::Api;
 use hundi_gateway::base::clock::Clock;
 use hundi_gateway::config::settings::{RawSetting, Settings};
@@ -15,6 +15,7 @@ use hundi_node::store::{Store, StoreOptions};
 use rusqlite::Connection;
 use rusqlite::types::Value as Column;
 use serde_json::Value;
+use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -43,8 +44,18 @@ const EXEMPT_PATHS: [&str; 8] = [
     "/metrics",
     "/v1/bank",
 ];
-/// Fields with the journal's position, which the restore advances.
-const EXEMPT_FIELDS: [&str; 2] = ["head", "next"];
+/// Fields that differ between any two requests, or have the journal's position, which the restore
+/// advances. So does `events`, where it is a number.
+const EXEMPT_FIELDS: [&str; 4] = ["request_id", "head", "next", "cursor"];
+
+thread_local! {
+    static IS_BYPASSED: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Declares that this test writes to a running gateway's database itself, so no mirror can follow.
+pub fn bypass_mirror() {
+    IS_BYPASSED.set(true);
+}
 
 pub fn record(base: &str, token: &str, path: &str) {
     if *IS_ENABLED && !EXEMPT_PATHS.iter().any(|it| path.starts_with(it)) {
@@ -68,7 +79,7 @@ impl Check {
         (desk, earlier): (&BackOffice, Option<&str>),
         options: &mut Options,
     ) -> Option<Self> {
-        let scratch = IS_ENABLED.then(|| tempfile::tempdir().unwrap())?;
+        let scratch = (*IS_ENABLED && !IS_BYPASSED.get()).then(|| tempfile::tempdir().unwrap())?;
         let (mut desk, earlier) = (desk.clone(), earlier.map(str::to_owned));
         // The copies must not reach the test's webhook receivers.
         desk.programs.webhook_networks.clear();
@@ -117,14 +128,17 @@ impl Check {
     /// Returns a copy of the data directory, and a directory restored from the mirror.
     fn copy_and_restore(&self, clock: &Clock) -> [Home; 2] {
         let (original, restored) = (self.path("original"), self.path("restored"));
-        copy(self.home.dir(), &original);
+        // The stopped gateway may still be closing its stores.
+        let open = || Store::open(&journal_dir(&self.home), StoreOptions::default()).ok();
+        drop(wait_for("the journal's lock", open));
+        wait_for("a copy", || try_copy(self.home.dir(), &original).then_some(()));
         mark_as_original(&original.join("journal"));
         fs::create_dir(&restored).unwrap();
         fs::set_permissions(&restored, original.metadata().unwrap().permissions()).unwrap();
         for entry in fs::read_dir(&original).unwrap() {
             let name = entry.unwrap().file_name().into_string().unwrap();
             if KEPT.contains(&&*name) {
-                copy(&original.join(&name), &restored.join(&name));
+                assert!(try_copy(&original.join(&name), &restored.join(&name)));
             } else {
                 assert!(
                     REPLACEABLE.iter().any(|it| name.starts_with(it)),
@@ -146,8 +160,9 @@ impl Check {
     }
 }
 
-fn copy(from: &Path, to: &Path) {
-    assert!(Command::new("cp").arg("-a").args([from, to]).status().unwrap().success());
+fn try_copy(from: &Path, to: &Path) -> bool {
+    drop(fs::remove_dir_all(to));
+    Command::new("cp").arg("-a").args([from, to]).output().unwrap().status.success()
 }
 
 /// Writes the marker without which a gateway takes a journal for a restored copy.
@@ -200,10 +215,9 @@ fn compare_answers(apis: [Api; 2], path: &str) {
         if original == restored {
             return;
         }
-        assert!(
-            Instant::now() < deadline,
-            "{path} differs after a restore:\n{original:?}\n{restored:?}"
-        );
+        let [(status, original), (other, restored)] = [original, restored];
+        let answers = format!("\n{status} {original}\n{other} {restored}");
+        assert!(Instant::now() < deadline, "{path} differs after a restore:{answers}");
         std::thread::sleep(Duration::from_millis(500));
     }
 }
@@ -211,7 +225,9 @@ fn compare_answers(apis: [Api; 2], path: &str) {
 fn remove_exempt(answer: &mut Value) {
     match answer {
         Value::Object(fields) => {
-            fields.retain(|name, _| !EXEMPT_FIELDS.contains(&&**name));
+            fields.retain(|name, value| {
+                !(EXEMPT_FIELDS.contains(&&**name) || name == "events" && value.is_number())
+            });
             fields.values_mut().for_each(remove_exempt);
         }
         Value::Array(items) => {

@@ -127,7 +127,7 @@ impl Site {
         json(&self.dir(), &["backup", &self.path("backup")]);
     }
 
-    /// Kills the gateway, destroys data, and follows docs/operating/recovery.md.
+    /// Kills the gateway, destroys data, and follows docs/operating/rebuild.md.
     pub fn recover(&mut self, loss: Loss) {
         self.kill();
         let (dir, backup) = (self.dir(), self.path("backup"));
