@@ -151,7 +151,7 @@ enum Bench {
     Settle(SettleArgs),
     /// Measure payment throughput of the customer API.
     Counter(bench::counter::CounterArgs),
-    /// Compare payment throughput with another gateway, and with followers.
+    /// Compare payment throughput with another gateway, followers and a mirror.
     Http(bench::http::HttpArgs),
     /// Compare gateway costs at 100,000 and 1,000,000 customers.
     ///

@@ -116,11 +116,7 @@ pub(super) fn hundredths(number: u64) -> Value {
 
 /// A gateway with an address for people.
 pub(super) fn open(dir: &Path, home: &Path) -> Result<(Process, SocketAddr)> {
-    open_with(&Binaries::find()?.gateway, dir, home)
-}
-
-/// Like [`open`], with the given gateway binary.
-pub(super) fn open_with(binary: &Path, dir: &Path, home: &Path) -> Result<(Process, SocketAddr)> {
+    let binary = &Binaries::find()?.gateway;
     init(binary, dir, home, "")?;
     start(binary, dir, home)
 }

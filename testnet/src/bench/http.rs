@@ -1,16 +1,18 @@
 //! Compares HTTP payment throughput with another gateway binary, with event followers, and with a
 //! mirror. The four cases alternate, so that a machine's changing speed affects them alike.
+//! Afterwards the mirrored bank loses its books, and its restore is timed.
 
 use super::counter::{Login, Part, hundredths, init, pay, start, welcome};
 use super::crowd::with_followers;
 use crate::town::expect::Expectations;
 use crate::town::paths::Binaries;
-use crate::town::process::Process;
+use crate::town::process::{Process, run_json};
 use crate::town::progress::Progress;
 use crate::town::report::Report;
 use anyhow::Result;
 use clap::{Args, value_parser};
-use serde_json::json;
+use serde_json::{Value, json};
+use std::fs;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -44,7 +46,7 @@ struct Bank {
     gateway: Process,
     address: SocketAddr,
     logins: Vec<Login>,
-    _dir: TempDir,
+    dir: TempDir,
 }
 
 impl Bank {
@@ -54,11 +56,31 @@ impl Bank {
         init(binary, dir.path(), &home, settings)?;
         let (gateway, address) = start(binary, dir.path(), &home)?;
         welcome(gateway.client(), address, &mut logins, customers.into())?;
-        Ok(Self { gateway, address, logins, _dir: dir })
+        Ok(Self { gateway, address, logins, dir })
     }
 
     fn pay(&self, seconds: u64, key_prefix: &str) -> Result<Part> {
         pay(&self.gateway, self.address, &self.logins, Duration::from_secs(seconds), key_prefix)
+    }
+
+    /// Kills the gateway and restores it into a directory that has only its keys and settings.
+    /// Returns how long `restore` took, and whether the books are the same.
+    fn restore(self, binary: &Path) -> Result<(Duration, bool)> {
+        let books = |gateway: &Process| gateway.client().get::<Value>("/v1/books");
+        let before = books(&self.gateway)?;
+        self.gateway.kill()?;
+        let [home, lost] = ["bank", "lost"].map(|name| self.dir.path().join(name));
+        fs::rename(&home, &lost)?;
+        fs::create_dir(&home)?;
+        fs::set_permissions(&home, lost.metadata()?.permissions())?;
+        for name in ["genesis", "certificates", "gateway.toml", "keys"] {
+            fs::rename(lost.join(name), home.join(name))?;
+        }
+        let begun = Instant::now();
+        let _report: Value = run_json(binary, &home, &["restore"])?;
+        let took = begun.elapsed();
+        let after = books(&start(binary, self.dir.path(), &home)?.0)?;
+        Ok((took, after["currencies"] == before["currencies"]))
     }
 }
 
@@ -75,20 +97,24 @@ pub fn run(args: &HttpArgs) -> Result<Report> {
     let open = |settings: &str| Bank::open(&own, args.customers, settings);
     let (current, watched) = (open("")?, open("")?);
     let mirrored = open(&format!("mirror = {:?}\n", disk.path().join("mirror")))?;
-    let (mut rounds, mut due, mut received) = (Vec::new(), 0, 0);
+    let (mut rounds, mut due, mut received, mut restored) = (Vec::new(), 0, 0, 0);
     for round in 0..args.rounds {
         let pay = |bank: &Bank| bank.pay(args.seconds, &round.to_string());
         let (before, alone, with_mirror) = (pay(&baseline)?, pay(&current)?, pay(&mirrored)?);
         let (followed, events) =
             with_followers(&runtime, watched.address, &watched.logins, || pay(&watched))?;
         (due, received) = (due + 2 * followed.count, received + events);
+        restored += with_mirror.count;
         rounds.push([before.per_s, alone.per_s, followed.per_s, with_mirror.per_s]);
     }
     let median = |of: fn(&[u64; 4]) -> u64| {
         let mut values: Vec<u64> = rounds.iter().map(of).collect();
         *values.select_nth_unstable(rounds.len() / 2).1
     };
+    drop((baseline, current, watched));
+    let (restore_time, is_exact) = mirrored.restore(&own)?;
     let mut expectations = Expectations::default();
+    expectations.equal("restored_books_are_equal", &true, &is_exact);
     expectations.equal("events_received", &due, &received);
     let facts = json!({
         "baseline_per_s": median(|it| it[0]),
@@ -98,6 +124,8 @@ pub fn run(args: &HttpArgs) -> Result<Report> {
         "baseline_ratio": hundredths(median(|it| it[1] * 100 / it[0].max(1))),
         "followed_ratio": hundredths(median(|it| it[2] * 100 / it[1].max(1))),
         "mirrored_ratio": hundredths(median(|it| it[3] * 100 / it[1].max(1))),
+        "restored_payments": restored,
+        "restore_ms": restore_time.as_millis(),
         "rounds": rounds,
     });
     Ok(Report { facts, expectations, elapsed_ms: progress.elapsed_ms(), ..Report::default() })
