@@ -68,6 +68,8 @@ pub(super) struct Host {
     pub(super) copy: Option<(Journal, Image)>,
     /// The newer books that a copy has replaced, where they will be found.
     pub(super) newer: Option<Journal>,
+    /// When an operator last resumed or rebuilt the books, in Unix seconds.
+    pub(super) resumed_at: Option<u32>,
     /// An operator is on the way.
     pub(super) operator_called: bool,
     /// What the operator does.
@@ -102,6 +104,7 @@ impl Host {
             verifier,
             copy: None,
             newer: None,
+            resumed_at: None,
             operator_called: false,
             operator: Dice::new(seed, Purpose::Operator(number.0.into())),
             file: None,

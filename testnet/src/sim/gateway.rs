@@ -211,6 +211,7 @@ impl World {
     pub(super) fn bank_tick(&mut self, bank: u32) {
         self.ask_bank(bank, Input::Tick);
         self.renew_all(bank);
+        self.announce_restore(bank);
         self.schedule.after(TICK_MS, Event::BankTick { bank });
     }
 

@@ -64,7 +64,7 @@ impl World {
         matches!(self.nodes[node as usize].device.at_start, Control::Filter { .. })
     }
 
-    fn control(&mut self, node: u32, control: Control) {
+    pub(super) fn control(&mut self, node: u32, control: Control) {
         let now_ms = self.now_ms();
         let actions = self.nodes[node as usize].device.control(now_ms, control, &mut self.trace);
         self.carry_out(node, actions);

@@ -11,7 +11,9 @@ pub(super) use operations::File;
 use super::Invariant;
 use super::check::Books;
 use super::event::Event;
+use super::identity::START;
 use super::world::World;
+use hundi_engine::Control;
 use hundi_journal::input::Input;
 
 /// Milliseconds until somebody looks into why a bank has stopped: at most, and always where nobody pays cash in.
@@ -99,6 +101,7 @@ impl World {
         if self.hosts[bank as usize].is_behind() {
             return self.rebuild_books(bank);
         }
+        self.record_resumption(bank);
         for _ in 0..RESUMES_MAX {
             self.ask_bank(bank, Input::Resume);
             for site in 0..self.scenario.gateways {
@@ -108,6 +111,23 @@ impl World {
             }
             if !self.hosts[bank as usize].is_stopped() {
                 return;
+            }
+        }
+    }
+
+    fn record_resumption(&mut self, bank: u32) {
+        let seconds = u32::try_from(self.now_ms() / 1_000).ok();
+        self.hosts[bank as usize].resumed_at = seconds.map(|it| START + it);
+    }
+
+    /// Makes the gateways of a resumed bank ask wallets to resubmit their payments.
+    pub(super) fn announce_restore(&mut self, bank: u32) {
+        let host = &self.hosts[bank as usize];
+        let is_running = host.bank.is_some() && !host.is_stopped();
+        let Some(at) = host.resumed_at.filter(|_| is_running) else { return };
+        for site in 0..self.scenario.gateways {
+            if self.node(site).site == Some(bank) && !self.is_earlier_release(site) {
+                self.control(site, Control::Restored { at });
             }
         }
     }
@@ -131,6 +151,7 @@ impl World {
         host.rebuild(now_ms, &items, &file, &mut self.trace);
         let life = host.life;
         self.counters.rebuilt += 1;
+        self.record_resumption(bank);
         self.compare_with_file(bank);
         self.bank_synced(bank, life);
         self.start_bank(bank);
