@@ -38,7 +38,8 @@ fn init(dir: &Path, start: u64) -> Home {
     });
     let genesis = dir.join("of-all-banks");
     std::fs::write(&genesis, network.unwrap().encode()).unwrap();
-    keys::init(&home, BankNumber(1), Membership::Existing { genesis }).unwrap();
+    keys::init(&home, BankNumber(1), Membership::Existing { genesis: genesis.clone() }).unwrap();
+    std::fs::remove_file(genesis).unwrap();
     home
 }
 

@@ -44,9 +44,9 @@ const EXEMPT_PATHS: [&str; 8] = [
     "/metrics",
     "/v1/bank",
 ];
-/// Fields that differ between any two requests, or have the journal's position, which the restore
-/// advances. So does `events`, where it is a number.
-const EXEMPT_FIELDS: [&str; 4] = ["request_id", "head", "next", "cursor"];
+/// Fields that differ between any two requests, or depend on what the restore advances: grant
+/// serials and the journal's position. So does `events`, where it is a number.
+const EXEMPT_FIELDS: [&str; 6] = ["request_id", "serial", "head", "next", "cursor", "more"];
 
 thread_local! {
     static IS_BYPASSED: Cell<bool> = const { Cell::new(false) };
