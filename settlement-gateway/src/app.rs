@@ -29,6 +29,7 @@ use crate::keys;
 use crate::keys::certificates::withdraw;
 use crate::recovery::operations_file::{OperationsFileState, flush, records};
 use crate::recovery::rebuild::UNPACKED;
+use crate::recovery::restore::{DRY_STAGING, STAGING, remove_folder};
 use crate::service::Service;
 use crate::service::admission::Admission;
 use crate::service::cache::CustomerCache;
@@ -149,8 +150,11 @@ pub async fn build_with_options(
     let network = home.network()?;
     let loaded = keys::load_with(&home, &access)?;
     let number = loaded.number;
-    if home.dir().join(UNPACKED).exists() {
+    if [UNPACKED, STAGING].iter().any(|folder| home.dir().join(folder).exists()) {
         return Err(BuildError::CutOff);
+    }
+    if let Err(error) = remove_folder(&home.dir().join(DRY_STAGING)) {
+        tracing::warn!(%error, "cannot remove the copy that `restore --dry-run` left");
     }
     // Acquire ports and locks first, so that a conflict with another process aborts startup before
     // any payment is processed.

@@ -42,7 +42,9 @@ pub enum BuildError {
     )]
     Beside(PathBuf),
     /// A restore from a mirror or backup was interrupted.
-    #[error("`hundi-gateway restore` or `rebuild --from-backup` was interrupted: run it again")]
+    #[error(
+        "`hundi-gateway restore` or `rebuild --from-backup` is running, or was interrupted: run it again"
+    )]
     CutOff,
     /// The bank's state cannot be loaded from the journal.
     #[error(transparent)]

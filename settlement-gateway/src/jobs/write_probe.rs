@@ -17,9 +17,19 @@ pub(crate) async fn run(app: Arc<Service>) {
     loop {
         let (journal, db) = (Arc::clone(&app.journal), Arc::clone(&app.db));
         let (now, has_mirror) = (app.clock.now(), app.mirror.is_some());
+        let monitor = Arc::clone(&app.monitor);
         let try_out = move || {
+            let probe_db = || if_migrated(login_attempts::probe_write(&*db, now));
+            let mut tried = probe_db();
+            // Reattaching can take minutes. Meanwhile the bank must refuse writes, not attempt them.
+            let outage = tried.as_ref().err().filter(|error| has_mirror && error.is_passing());
+            let outage = outage.map(|error| (MIRROR, error.to_string()));
+            monitor.writes.probe_errors().extend(outage.clone());
             let journal = (JOURNAL, journal.try_out());
-            let db = (CUSTOMER_DB, if_migrated(login_attempts::probe_write(&*db, now)));
+            if outage.is_some() {
+                tried = probe_db();
+            }
+            let db = (CUSTOMER_DB, tried);
             [db, journal].into_iter().filter_map(move |(store, tried)| {
                 // The embedded stores themselves have no transient errors.
                 let error = tried.err()?;

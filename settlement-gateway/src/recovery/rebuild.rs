@@ -9,6 +9,7 @@ mod terminals;
 
 use super::backup::{self, Backup, BackupError};
 use super::operations_file::records;
+use super::restore::{STAGING, remove_folder};
 use super::stale_journal::{self, known_until};
 use super::target::{Target, random, read_node_store};
 use super::tasks::{self, Method, TASKS, Task};
@@ -195,7 +196,7 @@ pub fn from_records(
 ) -> Result<RebuildReport, RebuildError> {
     let loaded = keys::load_with(home, &settings.access)?;
     let target = Target::open(home, settings, loaded.number, run)?;
-    items.append(&mut read_node_store(home)?);
+    items.append(&mut read_node_store(home, |_| true)?);
     let mut bank = target.load()?;
     let mut accounts = accounts.clone();
     // If a gateway ran since the restore, it may have saved the paths of recovery logs (operations
@@ -438,7 +439,7 @@ pub fn from_backup(
     // A leftover folder for unpacking the backup means that a restore was interrupted. Any existing
     // journal is then only partly restored and can be replaced.
     let was_interrupted = folder.exists();
-    let clear = || if folder.exists() { fs::remove_dir_all(&folder) } else { Ok(()) };
+    let clear = || remove_folder(&folder);
     clear().and_then(|()| fs::create_dir(&folder)).map_err(made)?;
     let take = || {
         let unpacked = backup::unpack(file, &folder, of);
@@ -447,6 +448,7 @@ pub fn from_backup(
             return Ok((from_journal(home, settings, &folder, run)?, 0));
         }
         move_journal_aside(home, settings, was_interrupted)?;
+        remove_folder(&home.dir().join(STAGING)).map_err(made)?;
         let books = from_journal(home, settings, &folder, run)?;
         let target = Target::open(home, settings, of.1, run)?;
         let mut bank = target.load()?;
@@ -493,7 +495,7 @@ fn move_journal_aside(home: &Home, settings: &Settings, is_part: bool) -> Result
         return Err(RebuildError::Occupied(held.events()));
     }
     let aside = home.dir().join("journal.before");
-    let moved = if aside.exists() { fs::remove_dir_all(&aside) } else { Ok(()) };
+    let moved = remove_folder(&aside);
     // The mirror has just been found to hold the same as this journal.
     let moved = moved.and_then(|()| settings.mirror().map_or(Ok(()), mirror::delete));
     let moved = moved.and_then(|()| fs::rename(&dir, &aside));

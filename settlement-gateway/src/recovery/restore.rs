@@ -28,9 +28,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::{fs, io};
 
-/// Folder into which the stores are copied. It is renamed to [`UNPACKED`], which keeps a gateway
-/// from starting, once the data directory begins to change.
-const STAGING: &str = "restoring";
+/// Folder in which the stores are copied, audited and resumed. No gateway starts while it exists.
+pub(crate) const STAGING: &str = "restoring";
+/// The same for a dry run. A starting gateway removes it, because erasure does not reach it.
+pub(crate) const DRY_STAGING: &str = "restore-dry-run";
 const JOURNAL: &str = "journal";
 
 /// The outcome of a restore.
@@ -65,12 +66,19 @@ pub fn restore(
     (run, clock): (Run, &Clock),
 ) -> Result<RestoreReport, RebuildError> {
     let loaded = keys::load_with(home, &settings.access)?;
-    let node_store = read_node_store(home);
+    let network = home.network()?.id();
+    let is_signed_by_bank = |bytes: &Vec<u8>| {
+        use Item::{Bulletin, Checkpoint, Freeze, Grant};
+        let item = Item::decode(&network, bytes);
+        matches!(item, Ok(Grant(_) | Checkpoint(_) | Freeze(_) | Bulletin(_)))
+    };
+    let node_store = read_node_store(home, is_signed_by_bank);
     let is_live = run == Run::Dry && node_store.is_err();
     // Its lock keeps a real restore away from a running gateway.
     let mut signed = if is_live { Vec::new() } else { node_store? };
     if let Some(path) = settings.operations_file() {
-        signed.extend(records::read(path).map_err(failed_at(path))?);
+        let kept = records::read(path).map_err(failed_at(path))?;
+        signed.extend(kept.into_iter().filter(is_signed_by_bank));
     }
     let restore =
         Restore { home, settings, run, clock: clock.guarded(), keys: loaded.keys, signed, is_live };
@@ -94,11 +102,15 @@ pub fn restore(
             "the settings name this other mirror: restore from it, or move it aside",
         ));
     }
-    let staging = home.dir().join(STAGING);
+    let staging = home.dir().join(if run == Run::Dry { DRY_STAGING } else { STAGING });
     remove_folder(&staging).and_then(|()| fs::create_dir(&staging)).map_err(failed_at(&staging))?;
     let restored = restore.copy_and_resume((source, own), &staging, loaded.number);
+    let set_aside = match (&restored, run) {
+        (Ok(_), Run::Real) => install(home, &staging, network).map_err(failed_at(home.dir()))?,
+        _ => None,
+    };
     remove_folder(&staging).map_err(failed_at(&staging))?;
-    restored.map(|report| RestoreReport { mirror: Some(source.to_owned()), ..report })
+    Ok(RestoreReport { mirror: Some(source.to_owned()), set_aside, ..restored? })
 }
 
 struct Restore<'a> {
@@ -107,7 +119,7 @@ struct Restore<'a> {
     run: Run,
     clock: Clock,
     keys: Keys,
-    /// Copies of the bank's signed records from outside the journal, among other values.
+    /// Copies of the bank's signed records from outside the journal.
     signed: Vec<Vec<u8>>,
     /// Whether this is a dry run beside a running gateway, whose files move ahead of any snapshot.
     is_live: bool,
@@ -123,34 +135,24 @@ impl Restore<'_> {
     ) -> Result<RestoreReport, RebuildError> {
         let (home, network) = (self.home, self.home.network()?);
         let (journal, db) = (staging.join(JOURNAL), staging.join(DB_FILE_NAME));
-        let network_id = network.id();
-        let extracted = mirror::extract(source, (network_id, number), (&journal, &db));
+        let extracted = mirror::extract(source, (network.id(), number), (&journal, &db));
         let extracted = extracted.map_err(MirrorError::widen::<RebuildError>)?;
-        let open = |journal: &Path, db: &Path| {
-            Target::open_at(&JournalLocation::Directory, (journal, db), own, (network, number))
-        };
-        if self.run == Run::Dry {
-            return self.resume(&open(&journal, &db)?);
+        if self.run == Run::Real {
+            if current_positions(home).is_some_and(|it| it.is_ahead_of(&extracted.positions())) {
+                let why = "the data directory is newer than this mirror. To go back to the mirror, \
+                           move the `journal` folder aside";
+                return Err(refusal(source, why));
+            }
+            match own {
+                Some(_) => extracted.fence(&journal, &db)?,
+                None => extracted.branch(&journal, &db).map(drop)?,
+            }
         }
-        if current_positions(home).is_some_and(|it| it.is_ahead_of(&extracted.positions())) {
-            let why = "the data directory is newer than this mirror. To go back to the mirror, move \
-                       the `journal` folder aside";
-            return Err(refusal(source, why));
-        }
-        match own {
-            Some(_) => extracted.fence(&journal, &db)?,
-            None => drop(extracted),
-        }
-        let unpacked = home.dir().join(UNPACKED);
-        let mut set_aside =
-            install(home.dir(), staging, &unpacked).map_err(failed_at(home.dir()))?;
-        if let Some(blank) = set_aside.take_if(|folder| is_blank(folder, network_id)) {
-            remove_folder(&blank).map_err(failed_at(&blank))?;
-        }
-        let report = self.resume(&open(&journal_dir(home), &db_file(home))?)?;
-        restore_detection::mark(&journal_dir(home))?;
-        fs::remove_dir(&unpacked).map_err(failed_at(&unpacked))?;
-        Ok(RestoreReport { set_aside, ..report })
+        let location = &JournalLocation::Directory;
+        let report =
+            self.resume(&Target::open_at(location, (&journal, &db), own, (network, number))?)?;
+        restore_detection::mark(&journal)?;
+        Ok(report)
     }
 
     /// Audits the restored stores, skips record numbers, and resumes if nothing is missing.
@@ -205,7 +207,7 @@ impl Restore<'_> {
             target.append(events, &unit, None)?;
             let method = if journal.is_shared() { Method::Database } else { Method::Mirror };
             let remaining = Vec::from_iter(stopped.clone());
-            tasks::log(db, (method, self.clock.micros()), last_event_at, &remaining)?;
+            tasks::log(db, (method, self.clock.raw().micros()), last_event_at, &remaining)?;
         }
         Ok(RestoreReport {
             mirror: None,
@@ -220,15 +222,8 @@ impl Restore<'_> {
 
     /// Shows the stopped bank its own signed records. Returns how many its journal lacks.
     fn compare_records(&self, bank: &mut Bank, unit: &mut Unit) -> Result<usize, RebuildError> {
-        let network = bank.network().id();
-        let is_signed_by_bank = |bytes: &&Vec<u8>| {
-            use Item::{Bulletin, Checkpoint, Freeze, Grant};
-            let item = Item::decode(&network, bytes);
-            matches!(item, Ok(Grant(_) | Checkpoint(_) | Freeze(_) | Bulletin(_)))
-        };
         for items in self.signed.chunks(ITEMS_PER_SUBMISSION_MAX) {
-            let items = items.iter().filter(is_signed_by_bank).cloned().collect();
-            self.decide(bank, Input::Submit { items }, unit)?;
+            self.decide(bank, Input::Submit { items: items.to_vec() }, unit)?;
         }
         Ok(bank.fault().map_or(0, |fault| fault.records.len()))
     }
@@ -251,21 +246,27 @@ fn current_positions(home: &Home) -> Option<Positions> {
     Positions::of_stores(&journal, (&path, &db)).ok()?
 }
 
-/// Moves the staged stores into the data directory, through the folder `unpacked`. Returns the
-/// folder to which any previous stores were moved.
-fn install(dir: &Path, staging: &Path, unpacked: &Path) -> io::Result<Option<PathBuf>> {
-    remove_folder(unpacked)?;
-    fs::rename(staging, unpacked)?;
+/// Moves the staged stores into the data directory. Returns the folder to which any previous stores
+/// were moved.
+fn install(home: &Home, staging: &Path, network: NetworkId) -> io::Result<Option<PathBuf>> {
+    let (dir, was_mirrored) = (home.dir(), current_positions(home).is_some());
     let logs = ["-wal", "-shm"].map(|suffix| format!("{DB_FILE_NAME}{suffix}"));
     let names = [JOURNAL, DB_FILE_NAME, &logs[0], &logs[1]];
-    let previous = Vec::from_iter(names.into_iter().filter(|name| dir.join(name).exists()));
+    let move_stores = |from: &Path, to: &Path| {
+        let mut present = names.iter().filter(|name| from.join(name).exists());
+        present.try_for_each(|name| fs::rename(from.join(name), to.join(name)))
+    };
     let mut folders = (1..).map(|number| dir.join(format!("before-restore-{number}")));
-    let aside = folders.find(|it| !it.exists()).filter(|_| !previous.is_empty());
+    let has_stores = names.iter().any(|name| dir.join(name).exists());
+    let mut aside = folders.find(|it| !it.exists()).filter(|_| has_stores);
     if let Some(aside) = &aside {
-        fs::create_dir(aside)?;
-        previous.iter().try_for_each(|name| fs::rename(dir.join(name), aside.join(name)))?;
+        fs::create_dir(aside).and_then(|()| move_stores(dir, aside))?;
     }
-    names[..2].iter().try_for_each(|name| fs::rename(unpacked.join(name), dir.join(name)))?;
+    move_stores(staging, dir)?;
+    if let Some(blank) = aside.take_if(|folder| !was_mirrored && is_blank(folder, network)) {
+        remove_folder(&blank)?;
+    }
+    remove_folder(&dir.join(UNPACKED))?;
     fs::File::open(dir)?.sync_all().map(|()| aside)
 }
 
@@ -277,7 +278,7 @@ fn is_blank(folder: &Path, network: NetworkId) -> bool {
     })
 }
 
-fn remove_folder(folder: &Path) -> io::Result<()> {
+pub(crate) fn remove_folder(folder: &Path) -> io::Result<()> {
     if folder.exists() { fs::remove_dir_all(folder) } else { Ok(()) }
 }
 

@@ -74,14 +74,18 @@ impl Target {
     }
 }
 
-/// Reads all values stored by the gateway's peer-to-peer node. They include copies of the bank's
+/// Reads the wanted values stored by the gateway's peer-to-peer node. They include copies of the bank's
 /// signed records, which can outlive a lost journal.
-pub(super) fn read_node_store(home: &Home) -> Result<Vec<Vec<u8>>, StoreError> {
+pub(super) fn read_node_store(
+    home: &Home,
+    is_wanted: impl Fn(&Vec<u8>) -> bool,
+) -> Result<Vec<Vec<u8>>, StoreError> {
     let mut items = Vec::new();
     if home.store().is_dir() {
         let (store, _) = Store::open(&home.store(), StoreOptions::default())?;
         for subject in store.subjects() {
-            items.extend(store.values(&subject?)?.into_iter().map(|(_, value)| value));
+            let values = store.values(&subject?)?.into_iter().map(|(_, value)| value);
+            items.extend(values.filter(&is_wanted));
         }
     }
     Ok(items)

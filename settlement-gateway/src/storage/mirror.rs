@@ -59,6 +59,8 @@ pub(crate) type BankId = (NetworkId, BankNumber);
 
 const AHEAD: &str = "this mirror has changes that the data directory lacks: run `hundi-gateway \
                      restore`. To discard them instead, move the mirror aside";
+const DIVERGED: &str = "this mirror is not from the data directory's last restore: move it aside, and \
+                        keep it, since it may have changes that the restore lacked";
 
 fn unavailable(path: &Path, error: impl ToString) -> StoreError {
     StoreError::Away { place: format!("the mirror {}", path.display()), error: error.to_string() }
@@ -82,7 +84,7 @@ pub(crate) struct Mirror {
 #[derive(Debug, Default)]
 struct Outage {
     cause: String,
-    /// Whether a statement had different effects on the two databases.
+    /// Whether a statement had different effects on the two databases, or met a damaged page.
     has_diverged: bool,
 }
 
@@ -134,8 +136,10 @@ impl Mirror {
         let primary = Positions::of_stores(&self.journal, (&self.db_path, &db))?;
         if let Some(file) = file {
             let actions = primary.and_then(|primary| primary.compare(&file.positions));
-            let [journal, database] =
-                actions.ok_or_else(|| MirrorError::conflict(&self.path, AHEAD))?;
+            let [journal, database] = actions.ok_or_else(|| {
+                let is_older = primary.is_some_and(|it| it.is_ahead_of(&file.positions));
+                MirrorError::conflict(&self.path, if is_older { DIVERGED } else { AHEAD })
+            })?;
             // A running journal has reported that commit as failed, and continues without it.
             let completes_journal = journal == Action::Complete && is_start;
             if completes_journal {
@@ -209,8 +213,9 @@ impl From<String> for Outage {
 
 impl From<rusqlite::Error> for Outage {
     fn from(error: rusqlite::Error) -> Self {
+        use rusqlite::ErrorCode::{ConstraintViolation, DatabaseCorrupt};
         let has_diverged =
-            error.sqlite_error_code() == Some(rusqlite::ErrorCode::ConstraintViolation);
+            matches!(error.sqlite_error_code(), Some(ConstraintViolation | DatabaseCorrupt));
         Self { cause: error.to_string(), has_diverged }
     }
 }

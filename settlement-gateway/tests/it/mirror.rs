@@ -172,6 +172,27 @@ fn outdated_mirror_replaces_no_newer_books_and_leaves_the_bank_stopped() {
 }
 
 #[test]
+fn failed_or_interrupted_restore_replaces_nothing() {
+    let bank = Bank::new();
+    let (process, api) = bank.start();
+    let backup = bank.parent.path().join("backup").display().to_string();
+    json(&bank.dir, &["backup", &backup]);
+    let (_, account) = open(&api, "Asha", 11, 101, 1);
+    process.stop();
+    bank.shell("cp -a disk earlier; mkdir bank/restoring bank/restore-dry-run");
+    fails(&bank.dir, &["run", "--no-mdns", "--listen", "127.0.0.1:0"], 2, "interrupted");
+    fails(&bank.dir, &["rebuild", "--from-backup", &backup], 2, "journal");
+    json(&bank.dir, &["restore"]);
+
+    bank.shell("rm -r disk bank/before-restore-1; mv earlier disk");
+    fails(&bank.dir, &["restore"], 2, "newer than this mirror");
+    bank.shell("rm disk/*; test ! -e bank/before-restore-1");
+    let (_process, api) = bank.start();
+    assert_eq!(balance(&api, &account), 100);
+    assert!(!bank.dir.join("restore-dry-run").exists());
+}
+
+#[test]
 fn damaged_books_are_set_aside_and_a_backup_cannot_replace_the_mirror() {
     let bank = Bank::new();
     let (process, api) = bank.start();

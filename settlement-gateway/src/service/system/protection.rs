@@ -25,6 +25,10 @@ pub(crate) async fn describe(app: &Service) -> Result<Protection, Problem> {
 
 fn of_embedded(dir: &Path, mirror: Option<&Path>) -> Protection {
     let disk = |path: &Path| path.metadata().map(|it| it.dev()).ok();
+    let lacks_room = |path: &Path| {
+        let sizes = hundi_node::disk::free_bytes(path).zip(path.metadata().ok());
+        sizes.is_some_and(|(free, file)| free < file.len())
+    };
     let warning = match mirror {
         None => Some(
             "no mirror: a lost disk loses changes since the last backup. Set `mirror` to a file on another disk",
@@ -32,6 +36,9 @@ fn of_embedded(dir: &Path, mirror: Option<&Path>) -> Protection {
         Some(mirror) if disk(mirror) == disk(dir) => {
             Some("the mirror is on the same disk as the books, and would be lost with them")
         }
+        Some(mirror) if lacks_room(mirror) => Some(
+            "the mirror's disk has no room for the second copy that an upgrade or repair makes",
+        ),
         Some(_) => None,
     };
     Protection {

@@ -153,13 +153,19 @@ impl Extracted {
         self.mirror.positions
     }
 
-    /// Moves the mirror and the copies, which must be unchanged, to a new history. The gateway that
-    /// wrote the mirror can then commit nothing more, should it return.
-    pub(crate) fn fence(mut self, journal: &Path, db: &Path) -> Result<(), StoreError> {
+    /// Moves the copies, which must be unchanged, to a new history. They can then overwrite no
+    /// mirror of the old one, which may have changes that they lack.
+    pub(crate) fn branch(&self, journal: &Path, db: &Path) -> Result<Positions, StoreError> {
         let next = self.mirror.positions.on_new_history()?;
         let (store, _) = Store::open(journal, StoreOptions::default())?;
         let connection = Connection::open(db).map_err(|error| store_error(db, &error))?;
-        next.save(&store, (db, &connection))?;
+        next.save(&store, (db, &connection)).map(|()| next)
+    }
+
+    /// Moves the mirror to a new history together with the copies. The gateway that wrote the
+    /// mirror can then commit nothing more, should it return.
+    pub(crate) fn fence(mut self, journal: &Path, db: &Path) -> Result<(), StoreError> {
+        let next = self.branch(journal, db)?;
         self.mirror.commit(next, |_| Ok(())).map_err(|outage| unavailable(&self.path, outage.cause))
     }
 }

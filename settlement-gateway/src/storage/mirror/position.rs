@@ -123,9 +123,12 @@ impl Positions {
         Some([action(self.journal, mirror.journal)?, action(self.db, mirror.db)?])
     }
 
-    /// Whether these stores have everything that the mirror has, and more.
+    /// Whether these stores have gone further than the mirror. Counters continue across histories.
     pub(crate) fn is_ahead_of(&self, mirror: &Self) -> bool {
-        self.compare(mirror).is_some_and(|actions| actions.contains(&Action::Seed))
+        match self.compare(mirror) {
+            Some(actions) => actions.contains(&Action::Seed),
+            None => self.journal.commits > mirror.journal.commits,
+        }
     }
 
     /// Returns positions beyond those of the mirror that is about to be replaced, which may be one

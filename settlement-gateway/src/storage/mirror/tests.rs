@@ -172,6 +172,36 @@ fn restore_fences_the_stores_that_were_left_behind() {
 }
 
 #[test]
+fn stores_restored_from_an_older_copy_never_overwrite_the_mirror() {
+    let machine = Machine::new();
+    let [journal, db] = machine.paths("copy");
+    machine.extract().branch(&journal, &db).unwrap();
+    insert(&machine.open().unwrap()).unwrap();
+    let restored = machine.open_in("copy", Some(&machine.0.path().join("other"))).unwrap();
+    (0..5).try_for_each(|_| append(&restored).and(insert(&restored))).unwrap();
+    drop(restored);
+    let refusal = machine.open_in("copy", Some(&machine.mirror())).map(drop).unwrap_err();
+    assert!(refusal.to_string().contains("move it aside, and keep it"), "{refusal}");
+    assert_eq!(machine.mirrored(), (1, 2));
+}
+
+#[test]
+fn mirror_with_a_damaged_page_is_seeded_again() {
+    let machine = Machine::new();
+    let page = "SELECT rootpage - 1 FROM sqlite_master WHERE name = 'drawer'";
+    let mirror = Connection::open(machine.mirror()).unwrap();
+    let page: i64 = mirror.query_row(page, (), |row| row.get(0)).unwrap();
+    drop(mirror);
+    machine.shell(&format!(
+        "dd if=/dev/zero of=disk/mirror bs=4096 seek={page} count=1 conv=notrunc status=none"
+    ));
+    let stores = machine.open().unwrap();
+    insert(&stores).unwrap_err();
+    stores.0.try_out().and_then(|()| insert(&stores)).unwrap();
+    assert_eq!(machine.mirrored(), (1, 2));
+}
+
+#[test]
 fn mirror_whose_rows_differ_is_seeded_again() {
     let machine = Machine::new();
     let stores = machine.open().unwrap();
