@@ -11,7 +11,7 @@ import { Customer, deviceName } from "/desk/owner.js";
 import { Exact, Facts, Sum, short } from "/desk/parts.js";
 import { ExternalSummary } from "/desk/rails/payments.js";
 import { Booked } from "/desk/receipt.js";
-import { RestoreTask } from "/desk/restore.js";
+import { RestoreTask, withLocalTimes } from "/desk/restore.js";
 import { Reviewed, modelName } from "/desk/risk.js";
 import { weekday } from "/desk/when.js";
 import { has, say, sayMany } from "/desk/words.js";
@@ -31,6 +31,7 @@ function shown(name, value, { currency, owner }) {
   if (name === "signals") return signalNames(value);
   if (name === "review") return html`<${Reviewed} id=${value} />`;
   if (name === "task") return html`<${RestoreTask} id=${value} />`;
+  if (name === "last_event") return withLocalTimes(value);
   if (name === "model") return modelName(value);
   if (name === "payment") return html`<a href=${to(["payments", value])}>${short(value)}</a>`;
   if (name === "till") return html`<a href=${to(["tills", value])}>${short(value)}</a>`;

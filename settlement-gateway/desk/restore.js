@@ -6,6 +6,7 @@ import { useData } from "/desk/data.js";
 import { Customer } from "/desk/owner.js";
 import { Offer, short } from "/desk/parts.js";
 import { whoIsHere } from "/desk/role.js";
+import { clock, longDay } from "/desk/when.js";
 import { number, say } from "/desk/words.js";
 
 /** @typedef {{ id: string | null, kind: string, detail: string, account: string | null }} Task */
@@ -14,6 +15,15 @@ const REFRESH_MS = 10_000;
 /** Longer lists are worked off from their beginning. */
 const SHOWN_MAX = 20;
 
+/**
+ * Writes the UTC times in a gateway's text in the bank's time zone.
+ * @param {string} text
+ */
+export const withLocalTimes = (text) => text.replace(/\d{4}-\d\d-\d\dT[\d:]{8}Z/g, (utc) => {
+  const seconds = Date.parse(utc) / 1000;
+  return `${longDay(seconds)}, ${clock(seconds)}`;
+});
+
 /** @returns {{ tasks: Task[], total: number }} */
 export const useRestoreTasks = () => useData(at(["restore-tasks"]), REFRESH_MS).data ?? { tasks: [], total: 0 };
 
@@ -21,14 +31,14 @@ export const useRestoreTasks = () => useData(at(["restore-tasks"]), REFRESH_MS).
  * A task's text, while it is open.
  * @param {{ id: string }} props
  */
-export const RestoreTask = ({ id }) => useRestoreTasks().tasks.find((it) => it.id === id)?.detail ?? short(id);
+export const RestoreTask = ({ id }) => withLocalTimes(useRestoreTasks().tasks.find((it) => it.id === id)?.detail ?? short(id));
 
 /** Nothing once all tasks are done. */
 export function RestoreTasks() {
   const { tasks, total } = useRestoreTasks();
   /** @param {Task} task */
   const line = ({ id, detail, account }) => html`<li key=${id ?? account}>
-    <p>${account && html`<${Customer} account=${account} />: `}${detail}.</p>
+    <p>${account && html`<${Customer} account=${account} />: `}${withLocalTimes(detail)}.</p>
     ${id && whoIsHere().role === "admin" && html`<p class="buttons"><${Offer} kind="restore-tasks-close" task=${id} /></p>`}</li>`;
   return total > 0 && html`<section class="card restore" aria-labelledby="restore"><h2 id="restore">${say("restore-tasks")}</h2>
     <ul class="lines">${tasks.slice(0, SHOWN_MAX).map(line)}</ul>

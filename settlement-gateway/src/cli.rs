@@ -294,6 +294,7 @@ pub(crate) fn execute(args: Args) -> Result<Report, Failure> {
         // Handle `key` before opening the data directory: `key certify` runs on the offline machine
         // that holds the root key, which may have no initialised directory.
         Command::Key(command) => return keys::execute(&dir, command),
+        Command::Restore(args) => return restore::execute(&dir, args),
         other => other,
     };
     let home = Home::open(&dir)?;
@@ -302,6 +303,7 @@ pub(crate) fn execute(args: Args) -> Result<Report, Failure> {
         | Command::Root
         | Command::Key(_)
         | Command::Manual { .. }
+        | Command::Restore(_)
         | Command::Sandbox(_) => Err(HomeError::AlreadyInitialised(dir).into()),
         Command::Run(args) => run::run(home, args),
         Command::Events(args) => events::execute(&home, &args, json),
@@ -309,7 +311,6 @@ pub(crate) fn execute(args: Args) -> Result<Report, Failure> {
         Command::Audit(args) => books::audit(&home, args),
         Command::Backup(args) => rebuild::backup(&home, args),
         Command::Rebuild(args) => rebuild::rebuild(&home, args),
-        Command::Restore(args) => restore::execute(&home, args),
         Command::Restored(args) => rebuild::restored(&home, args),
         command => with_client(&Client::find_started(&home)?, command),
     }

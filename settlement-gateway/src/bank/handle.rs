@@ -19,7 +19,7 @@ pub enum AskBankError {
     /// The ledger rejected a command, which therefore had no effect.
     #[error(transparent)]
     Refused(#[from] HandleError),
-    /// The journal was unavailable or its disk is full. The request may or may not have been
+    /// The journal or mirror was unavailable, or a disk is full. The request may or may not have been
     /// committed, and can be retried.
     #[error(
         "outcome unknown because the gateway's journal was unavailable or its disk is full: try again"

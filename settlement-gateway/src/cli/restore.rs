@@ -1,6 +1,7 @@
 //! The `restore` command, and the lines of `status` about recovery.
 
 use super::run::SettingsArgs;
+use anyhow::anyhow;
 use clap::Args;
 use hundi_gateway::base::clock::Clock;
 use hundi_gateway::base::format::show_moment;
@@ -8,9 +9,9 @@ use hundi_gateway::dto::restores::{Protection, RestoreTasks};
 use hundi_gateway::recovery::rebuild::Run;
 use hundi_gateway::recovery::restore::restore;
 use hundi_node::command_line::{EXIT_OK, EXIT_REFUSED, Failure, Report, paragraph};
-use hundi_node::home::Home;
+use hundi_node::home::{Home, HomeError};
 use serde_json::json;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// The number of tasks that `status` prints.
 const TASKS_SHOWN_MAX: usize = 5;
@@ -27,7 +28,16 @@ pub(crate) struct RestoreArgs {
     sources: SettingsArgs,
 }
 
-pub(super) fn execute(home: &Home, args: RestoreArgs) -> Result<Report, Failure> {
+pub(super) fn execute(dir: &Path, args: RestoreArgs) -> Result<Report, Failure> {
+    let home = &Home::open(dir).map_err(|error| match error {
+        // The usual advice is `init`, which would create another bank.
+        HomeError::NotInitialised(_) => Failure::usage(anyhow!(
+            "{} has no bank: first put its genesis, certificates, gateway.toml and hsm.json (in a \
+             demo, keys) there",
+            dir.display()
+        )),
+        other => other.into(),
+    })?;
     let (settings, _) = args.sources.load_settings(home, Vec::new())?;
     let run = if args.dry_run { Run::Dry } else { Run::Real };
     let restored = super::books::with_progress_notice("restore", || {
@@ -50,6 +60,9 @@ pub(super) fn execute(home: &Home, args: RestoreArgs) -> Result<Report, Failure>
     }
     match (&restored.stopped, run) {
         (Some(why), _) => add("STOPPED      ", why),
+        (None, _) if args.file.is_some() => {
+            add("", "This copy is complete up to its last event. It lacks any later changes.");
+        }
         (None, Run::Real) => add("", "The restore is complete. Start the gateway."),
         (None, Run::Dry) => add("", "A restore would be complete."),
     }
@@ -92,9 +105,7 @@ pub(super) fn describe(protection: &Protection, tasks: Option<&RestoreTasks>) ->
         shown += &paragraph("TO DO     ", &format!("{}{account}", task.detail));
     }
     if *total > 0 {
-        let summary = format!(
-            "The back office lists the tasks from the rebuild, and closes them: {total} open"
-        );
+        let summary = format!("Open tasks: {total}. Close them in the back office, under Today");
         shown += &paragraph("          ", &summary);
     }
     shown

@@ -125,7 +125,7 @@ pub(super) fn init(dir: &Path, args: InitArgs) -> Result<Report, Failure> {
 fn check_mirror(file: &Path) -> Result<String, Failure> {
     let path = std::path::absolute(file).map_err(Failure::usage)?;
     let why = match path.to_str() {
-        _ if path.is_dir() => "is a folder: name a file in it",
+        Some(text) if path.is_dir() || text.ends_with('/') => "is a folder: name a file in it",
         _ if path.exists() => "exists: choose another file. To recover its bank, see `restore`",
         _ if !path.parent().is_some_and(Path::is_dir) => {
             "has no folder: mount its disk and create one"

@@ -299,7 +299,7 @@ pub fn from_records(
         stale_marker::save(&*target.db, stale.as_ref())?;
         let open = TASKS.all(&*target.db)?.len() + bank.rebuild_debts().len();
         let remaining = stale.iter().map(|stale| format!("The bank is stopped: {stale}"));
-        let remaining = remaining.chain((open > 0).then(|| format!("Open tasks: {open}")));
+        let remaining = remaining.chain((open > 0).then(|| format!("Tasks at that time: {open}")));
         let (made, until) =
             ((Method::Rebuild, Clock::system().micros()), known_until.unwrap_or(since));
         tasks::log(&*target.db, made, until, &Vec::from_iter(remaining))?;

@@ -96,7 +96,9 @@ pub fn restore(
     let source = file.or(settings.mirror());
     let source = source.ok_or_else(|| refusal(&home.dir().join(SETTINGS_FILE), no_mirror))?;
     let own = settings.mirror().filter(|own| own.exists() && run == Run::Real);
-    if let Some(own) = own.filter(|own| own.canonicalize().ok() != source.canonicalize().ok()) {
+    let is_other =
+        |own: &&Path| source.canonicalize().is_ok_and(|it| own.canonicalize().ok() != Some(it));
+    if let Some(own) = own.filter(is_other) {
         return Err(refusal(
             own,
             "the settings name this other mirror: restore from it, or move it aside",
@@ -137,12 +139,13 @@ impl Restore<'_> {
         let (journal, db) = (staging.join(JOURNAL), staging.join(DB_FILE_NAME));
         let extracted = mirror::extract(source, (network.id(), number), (&journal, &db));
         let extracted = extracted.map_err(MirrorError::widen::<RebuildError>)?;
+        let current = (!self.is_live).then(|| current_positions(home)).flatten();
+        if current.is_some_and(|it| it.is_ahead_of(&extracted.positions())) {
+            let why = "the data directory is newer than this mirror. To go back to the mirror, move \
+                       the `journal` folder aside";
+            return Err(refusal(source, why));
+        }
         if self.run == Run::Real {
-            if current_positions(home).is_some_and(|it| it.is_ahead_of(&extracted.positions())) {
-                let why = "the data directory is newer than this mirror. To go back to the mirror, \
-                           move the `journal` folder aside";
-                return Err(refusal(source, why));
-            }
             match own {
                 Some(_) => extracted.fence(&journal, &db)?,
                 None => extracted.branch(&journal, &db).map(drop)?,

@@ -201,7 +201,9 @@ impl From<StoreError> for Problem {
         // The error names paths and database addresses, which are for the log only.
         let internal = |detail| Self::new(StatusCode::INTERNAL_SERVER_ERROR, detail);
         match error {
-            StoreError::Away { .. } => Self::unavailable("the bank's journal is unavailable"),
+            StoreError::Away { .. } => {
+                Self::unavailable("the bank's journal or its mirror is unavailable")
+            }
             StoreError::Refused { .. } => {
                 Self::unavailable("the bank's storage rejected the operation: try again later")
                     .with_code("storage-unavailable")

@@ -186,6 +186,8 @@ fn failed_or_interrupted_restore_replaces_nothing() {
 
     bank.shell("rm -r disk bank/before-restore-1; mv earlier disk");
     fails(&bank.dir, &["restore"], 2, "newer than this mirror");
+    fails(&bank.dir, &["restore", "--dry-run"], 2, "newer than this mirror");
+    fails(&bank.dir.join("new"), &["restore"], 2, "first put its genesis");
     bank.shell("rm disk/*; test ! -e bank/before-restore-1");
     let (_process, api) = bank.start();
     assert_eq!(balance(&api, &account), 100);

@@ -111,7 +111,7 @@ pub(crate) fn extract(
     bank: BankId,
     (journal, db): (&Path, &Path),
 ) -> Result<Extracted, MirrorError> {
-    let missing = "there is no mirror here: mount its disk, or name the file";
+    let missing = "there is no mirror here, or it is empty: mount its disk, or name the file";
     let mirror = MirrorFile::open(path, bank)?;
     let mut mirror = mirror.ok_or_else(|| MirrorError::conflict(path, missing))?;
     if mirror.format > format::SUPPORTED {

@@ -32,7 +32,7 @@ const JOURNAL: &str = "journal";
 const DATABASE: &str = "database";
 
 const FOREIGN: &str = "this file is damaged, or is not a mirror: check the setting `mirror`, or move \
-                       the file aside";
+                       the file aside. A backup is restored by `rebuild --from-backup`";
 
 /// An open mirror file.
 #[derive(Debug)]
