@@ -1,6 +1,7 @@
 //! Phones with a standing limit: their bank renews it as a gateway does, and never lets them promise more at a time.
 
 use super::Invariant;
+use super::identity::START;
 use super::people::LIMIT;
 use super::ways::Village;
 use super::world::World;
@@ -9,6 +10,10 @@ use hundi_journal::renewal::{OfflineAllowance, Renewal, RenewalSettings};
 use hundi_ledger::id::{AuthorId, PublicKey, Serial};
 use hundi_ledger::money::Amount;
 use hundi_ledger::record::entry::Class;
+
+/// A simulated bank's clock is its bank time, which lags after a restore. A gateway's clock does
+/// not, so nothing is renewed meanwhile: live grants would seem to be dated in the future.
+const LAG_MAX_S: u64 = 3_600;
 
 impl World {
     /// What a bank has set for a phone; none where it grants whatever is asked for.
@@ -31,6 +36,9 @@ impl World {
     pub(super) fn renew_standing(&mut self, bank: u32, author: PublicKey, is_here: bool) -> bool {
         let Some(standing) = self.standing(bank, author) else { return false };
         let now = self.bank_now(bank);
+        if u64::from(START) + self.now_ms() / 1_000 > u64::from(now) + LAG_MAX_S {
+            return true;
+        }
         let held = self.hosts[bank as usize].bank.as_ref();
         let due = held.map(|bank| bank.renewal(&author, &standing, is_here, now));
         if matches!(due, Some(Renewal::Due(_))) {

@@ -126,7 +126,10 @@ impl World {
             return Some(what);
         }
         let payments = self.truth.payments.iter();
-        payments.filter_map(|(id, known)| self.unsettled(id, known)).next()
+        let mut open = payments.filter_map(|(id, known)| {
+            self.unsettled(id, known, |node| !self.hears_only_from_bank(node, known))
+        });
+        open.next()
     }
 
     /// I6 across components: every node holds every live alert.
@@ -230,8 +233,23 @@ impl World {
             .map(move |key| format!("{one} has {key:?}"))
     }
 
-    /// I2 while claims last: whoever was paid honestly is, and both sides know.
-    fn unsettled(&self, id: &Hash, known: &ObservedPayment) -> Option<(Invariant, String)> {
+    /// Whether the mesh no longer brings a node a payment's outcome. Once the claims are over, a
+    /// small phone carries nothing of the payer, and a filtering gateway answers no carrier. The
+    /// node's visit to its bank is judged instead.
+    fn hears_only_from_bank(&self, node: u32, known: &ObservedPayment) -> bool {
+        let engine = self.nodes[node as usize].device.engine.as_ref();
+        let is_cut_off = engine.is_some_and(|it| it.replica().is_outside(&known.author))
+            || (0..self.scenario.gateways).any(|site| self.filters(site));
+        self.scenario.visits && self.claims_are_over(known) && is_cut_off
+    }
+
+    /// I2 while claims last: whoever was paid honestly is, and both sides know if they `must_know`.
+    pub(super) fn unsettled(
+        &self,
+        id: &Hash,
+        known: &ObservedPayment,
+        must_know: impl Fn(u32) -> bool,
+    ) -> Option<(Invariant, String)> {
         let payer = known.payer?;
         // A phone that is lost takes what only it had with it.
         let key_of = |node: u32| self.nodes[node as usize].identities.last().map(|it| it.author());
@@ -256,12 +274,6 @@ impl World {
         let open = |node: u32| {
             let device = &self.nodes[node as usize].device;
             let engine = device.engine.as_ref()?;
-            // A small phone carries nothing of strangers once their claims are over. Its bank tells it, which is judged
-            // after the visits; of what another bank's author paid, its account's statement does.
-            let hears_later = self.scenario.visits && self.claims_are_over(known);
-            if hears_later && engine.replica().is_outside(&known.author) {
-                return None;
-            }
             let view = engine.payment(id, &device.disk)?;
             let open = matches!(
                 view.state,
@@ -271,7 +283,7 @@ impl World {
         };
         let payee = known.payee.filter(|_| accepted);
         let nodes = [(kept == Some(known.author)).then_some(payer), payee];
-        for node in nodes.into_iter().flatten() {
+        for node in nodes.into_iter().flatten().filter(|node| must_know(*node)) {
             if let Some(word) = open(node).filter(|_| self.nodes[node as usize].is_honest()) {
                 return unsettled(&format!("is decided, and {word} at node {node}"));
             }

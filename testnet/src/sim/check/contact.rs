@@ -135,7 +135,8 @@ impl World {
         }
     }
 
-    /// A settled payment that its payee does not know as settled.
+    /// A settled payment that its payee does not know as settled, or a decided one that its payer
+    /// takes for open.
     fn untold(&self, visitors: &[u32]) -> Option<String> {
         let mut keys = BTreeMap::new();
         for node in visitors {
@@ -161,7 +162,10 @@ impl World {
                 }
             }
         }
-        None
+        self.truth.payments.iter().find_map(|(id, known)| {
+            let is_payer = |node| known.payer == Some(node) && visitors.contains(&node);
+            self.unsettled(id, known, is_payer).map(|(_, what)| what)
+        })
     }
 
     /// Whether a bank knows that an entry pays a node.
