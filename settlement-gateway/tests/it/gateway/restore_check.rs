@@ -21,7 +21,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::{LazyLock, Mutex};
 use std::time::{Duration, Instant, UNIX_EPOCH};
-use std::{env, fs};
+use std::{env, fs, thread};
 use tempfile::TempDir;
 
 static IS_ENABLED: LazyLock<bool> = LazyLock::new(|| env::var_os("HUNDI_TEST_RESTORES").is_some());
@@ -70,6 +70,13 @@ pub struct Check {
     home: Home,
     desk: BackOffice,
     earlier: Option<String>,
+    is_finished: bool,
+}
+
+impl Drop for Check {
+    fn drop(&mut self) {
+        assert!(self.is_finished || thread::panicking(), "the test must `stop` its gateway");
+    }
 }
 
 impl Check {
@@ -83,7 +90,7 @@ impl Check {
         let (mut desk, earlier) = (desk.clone(), earlier.map(str::to_owned));
         // The copies must not reach the test's webhook receivers.
         desk.programs.webhook_networks.clear();
-        let check = Self { scratch, home: home.clone(), desk, earlier };
+        let check = Self { scratch, home: home.clone(), desk, earlier, is_finished: false };
         options.mirror = Some(check.path("mirror"));
         Some(check)
     }
@@ -93,7 +100,8 @@ impl Check {
     }
 
     /// Runs the check once the gateway has stopped. `listeners` are from [`Running::listeners`].
-    pub async fn finish(self, listeners: Vec<Api>, time: u64) {
+    pub async fn finish(mut self, listeners: Vec<Api>, time: u64) {
+        self.is_finished = true;
         let clock = Clock::movable();
         clock.offset().unwrap().freeze();
         clock.offset().unwrap().set_skew(time.cast_signed() - clock.now().cast_signed());
@@ -218,7 +226,7 @@ fn compare_answers(apis: [Api; 2], path: &str) {
         let [(status, original), (other, restored)] = [original, restored];
         let answers = format!("\n{status} {original}\n{other} {restored}");
         assert!(Instant::now() < deadline, "{path} differs after a restore:{answers}");
-        std::thread::sleep(Duration::from_millis(500));
+        thread::sleep(Duration::from_millis(500));
     }
 }
 
