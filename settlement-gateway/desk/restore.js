@@ -36,10 +36,12 @@ export const RestoreTask = ({ id }) => withLocalTimes(useRestoreTasks().tasks.fi
 /** Nothing once all tasks are done. */
 export function RestoreTasks() {
   const { tasks, total } = useRestoreTasks();
+  /** @type {{ role?: string }} */
+  const { role } = whoIsHere();
   /** @param {Task} task */
   const line = ({ id, detail, account }) => html`<li key=${id ?? account}>
     <p>${account && html`<${Customer} account=${account} />: `}${withLocalTimes(detail)}.</p>
-    ${id && whoIsHere().role === "admin" && html`<p class="buttons"><${Offer} kind="restore-tasks-close" task=${id} /></p>`}</li>`;
+    ${id && role === "admin" && html`<p class="buttons"><${Offer} kind="restore-tasks-close" task=${id} /></p>`}</li>`;
   return total > 0 && html`<section class="card restore" aria-labelledby="restore"><h2 id="restore">${say("restore-tasks")}</h2>
     <ul class="lines">${tasks.slice(0, SHOWN_MAX).map(line)}</ul>
     ${total > SHOWN_MAX && html`<p class="soft">${say("restore-more", { count: number(total - SHOWN_MAX) })}</p>`}</section>`;
