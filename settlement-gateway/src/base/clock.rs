@@ -115,6 +115,13 @@ impl Clock {
         if may_lag { self.raw() } else { self.clone() }
     }
 
+    /// Trusts a system clock whose only fault is to be long after the journal's last event.
+    pub(crate) fn accept_outage(&self) {
+        if let Some(mut guard) = self.guard().filter(|guard| guard.may_lag()) {
+            *guard = Guard::new(self.read_raw());
+        }
+    }
+
     /// Returns monotonic time, including any advance of a test clock.
     pub(crate) fn instant(&self) -> Instant {
         self.read_raw().instant

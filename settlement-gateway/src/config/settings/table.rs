@@ -63,7 +63,7 @@ pub const KEYS: [Key; 44] = [
     },
     Key {
         name: "operations_file",
-        allowed: "none, or the absolute path of a file on another disk",
+        allowed: "none, or the path of a file on another disk",
         set: |it, text| {
             let path = (!text.is_empty()).then(|| PathBuf::from(text))?;
             it.operations_file = Some(path).filter(|_| text != "none");
@@ -347,7 +347,7 @@ pub const KEYS: [Key; 44] = [
 pub(super) const MORE_KEYS: &[Key] = &[
     Key {
         name: "mirror",
-        allowed: "none, or the path of a file on another disk",
+        allowed: "none, or the absolute path of a file on another disk",
         set: |it, text| {
             let is_file = text.starts_with('/') && !text.ends_with('/');
             (is_file || text == "none").then(|| it.mirror = is_file.then(|| text.into()))

@@ -31,6 +31,7 @@ fn the_example_names_every_key_with_what_holds_without_it() {
             "compat" => "payapp",
             "integrity_warn" | "integrity_restrict" => "emulator, root",
             "full_sync" => "listed",
+            "mirror" => "/mnt/second/mirror",
             "mdns" => "false",
             "profile" => "demo",
             "gatt_only" | "limit_logins" => "true",

@@ -52,6 +52,8 @@ async fn issue(Call { app, .. }: Call, body: IssueGrant) -> Result<IssuedGrant, 
     // A new device with a zero limit only receives payments, so enrol it without an offline
     // spending allowance (grant).
     if body.limit_minor > 0 || inputs.is_empty() {
+        // Staff must be able to issue grants as soon as a bank returns from a long outage.
+        app.clock.accept_outage();
         if app.clock.is_doubted() {
             let detail = "the gateway's clock has jumped, so no grant can be dated: correct it, or \
                           try again in ten minutes";
