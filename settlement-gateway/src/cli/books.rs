@@ -261,10 +261,14 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
         status.frozen.join(", "),
     );
     shown += &super::mesh::describe(&mesh);
-    // Ignore errors: a gateway on an earlier release lacks this route.
-    let tasks: Option<RestoreTasks> = client.get("/v1/restore-tasks").ok();
-    shown += &super::restore::describe(&protection, tasks.as_ref());
+    let tasks = client.get::<RestoreTasks>("/v1/restore-tasks");
+    shown += &super::restore::describe(&protection, tasks.as_ref().ok());
     let mut add = |label, text: &str| shown += &paragraph(label, text);
+    match tasks {
+        // A gateway on an earlier release lacks this route.
+        Ok(_) | Err(ClientError::Refused { status: 404, .. }) => {}
+        Err(error) => add("WARNING   ", &format!("cannot list restore tasks: {error}")),
+    }
     // Ignore errors: a gateway on an earlier release lacks this route.
     let upgrade: Option<Upgrade> = client.get("/v1/upgrade").ok();
     if let Some(upgrade) = &upgrade {

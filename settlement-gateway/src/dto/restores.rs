@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// What a restore would recover after the loss of the disk that holds the books.
+/// Protection of the books against the loss of their disk or database host.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
 pub struct Protection {
@@ -14,7 +14,7 @@ pub struct Protection {
     /// The seconds of acknowledged changes that can be lost, excluding upload time. Null if there
     /// is no bound.
     pub loss_window_s: Option<u64>,
-    /// What weakens the protection, each with its remedy.
+    /// Weaknesses of the protection, each with its remedy.
     pub warnings: Vec<String>,
 }
 
@@ -28,7 +28,7 @@ pub struct RestoreTask {
     pub kind: String,
     /// `needs_action`, or `waiting` if the task can end by itself.
     pub status: String,
-    /// What is missing, and what to do.
+    /// A description of the gap, and the next step.
     pub detail: String,
     /// The account that owes a debt.
     pub account: Option<String>,

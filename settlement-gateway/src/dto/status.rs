@@ -204,6 +204,6 @@ pub struct FullStatus {
 super::extended::extend_schema!(FullStatus, Status, {
     /// What the gateway shares with its peers, and the limits that it has reached.
     mesh: Mesh,
-    /// What a restore would recover after the loss of the disk that holds the books.
+    /// Protection of the books against the loss of their disk or database host.
     protection: Protection,
 });

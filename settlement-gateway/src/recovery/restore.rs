@@ -30,7 +30,7 @@ use std::{fs, io};
 
 /// Folder in which the stores are copied, audited and resumed. No gateway starts while it exists.
 pub(crate) const STAGING: &str = "restoring";
-/// The same for a dry run. A starting gateway removes it, because erasure does not reach it.
+/// Staging folder of a dry run. A starting gateway removes it, because erasure does not reach it.
 pub(crate) const DRY_STAGING: &str = "restore-dry-run";
 const JOURNAL: &str = "journal";
 

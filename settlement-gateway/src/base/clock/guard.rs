@@ -26,7 +26,7 @@ impl Reading {
     }
 }
 
-/// What a starting gateway knows about the time, in Unix seconds.
+/// Time sources available at start-up, in Unix seconds.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Evidence {
     pub(super) last_event: u64,

@@ -98,6 +98,8 @@ impl Disk {
             let free = room.f_bavail * room.f_frsize;
             let taken = free.saturating_sub(left).max(1);
             match fallocate(&file, FallocateFlags::empty(), 0, taken) {
+                // The last blocks go to the file's own extent tree. The failed call keeps the rest.
+                Err(Errno::NOSPC) if left == 0 => return Ok(()),
                 // Others have written since it was looked.
                 Err(Errno::NOSPC) if free > left => {}
                 taken => return taken.context("cannot fill the disk"),
