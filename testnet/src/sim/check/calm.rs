@@ -439,6 +439,13 @@ impl World {
             Some(Outcome::Settled) => None,
             Some(Outcome::RejectedLate) if self.reached_late(&known.author, id) => None,
             Some(Outcome::RejectedUncovered) if above => None,
+            // The bank's twin has settled it, so it counts as timely, but its reserve has ended.
+            Some(Outcome::RejectedUncovered)
+                if self.truth.two_faced.contains(&known.author.bank)
+                    && self.reached_late(&known.author, id) =>
+            {
+                None
+            }
             Some(Outcome::RejectedFrozen) if frozen => None,
             Some(Outcome::Returned | Outcome::RejectedRefused) if self.may_refuse(known) => None,
             outcome => {
