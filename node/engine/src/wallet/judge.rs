@@ -164,7 +164,7 @@ impl Wallet {
         let waiting = self.waiting.get(id).filter(|_| !self.log.is_stopped())?;
         let author = waiting.entry.header().author;
         let decided = self.decided(replica, step, &waiting.entry);
-        if decided == Some(Outcome::Settled) && self.is_unwanted(replica, waiting) {
+        if decided == Some(Outcome::Settled) && self.is_unwanted(waiting) {
             return Some(Judgement::Refuse(PayeeVerdict::RefusedRequest));
         }
         if decided.is_some() {

@@ -115,7 +115,7 @@ impl Wallet {
         }
         // Nothing is left to judge, but for what the payee has said already: it does not take this.
         let decided = self.decided(replica, step, &arrived.entry);
-        let is_unwanted = decided == Some(Outcome::Settled) && self.is_unwanted(replica, &arrived);
+        let is_unwanted = decided == Some(Outcome::Settled) && self.is_unwanted(&arrived);
         if let Some(outcome) = decided.filter(|_| !is_unwanted) {
             return self.receive_decided(step, replica, &arrived, outcome, source);
         }

@@ -1,9 +1,8 @@
 //! Payment requests issued by this device, and the matching of payments to them.
 
 use super::parts::Sale;
-use super::query::sureness;
-use super::record::{OpenRequest, Record};
-use super::{PaymentAssurance, PaymentState, PendingPayment, RequestError, Wallet};
+use super::record::OpenRequest;
+use super::{PendingPayment, RequestError, Wallet};
 use crate::limits::{REQUEST_KEPT_S, REQUESTS_MAX};
 use crate::step::Step;
 use alloc::vec::Vec;
@@ -110,24 +109,14 @@ impl Wallet {
         id == other || sale.is_some() && sale.as_ref() == self.parts.get(other)
     }
 
-    /// Whether an entry pays a request that this device has taken back, or that somebody else has paid; or is a part of what it has
-    /// refused.
-    pub(super) fn is_unwanted(&self, replica: &Replica, arrived: &PendingPayment) -> bool {
+    /// Whether to return an entry although the bank has settled it: its request was withdrawn, or
+    /// another of its parts was refused. A second payment of a request stays, because its payer was
+    /// told that it is paid; only the owner can refund it.
+    pub(super) fn is_unwanted(&self, arrived: &PendingPayment) -> bool {
         let Plaintext::Payment(body) = &arrived.plaintext else { return false };
-        let (id, sale) = (arrived.entry.id(), self.sale_of(arrived));
-        if sale.is_some_and(|sale| self.parts_of(&sale).iter().any(|part| part.is_refused())) {
-            return true;
-        }
-        let request = self.requests.get(&body.request);
-        let Some(answered) = request.and_then(|request| request.answered) else { return false };
-        let first = self.records.get(&answered).filter(|_| !self.is_one(&id, sale, &answered));
-        // Of one that may come to nothing nobody gives the other away.
-        let stands = |first: &Record| {
-            matches!(first.state, PaymentState::Received | PaymentState::Settled)
-                && sureness(replica, first) != PaymentAssurance::Unsure
-                && !first.is_refused()
-        };
-        answered == TAKEN_BACK || first.is_some_and(stands)
+        let parts = self.sale_of(arrived).map(|sale| self.parts_of(&sale)).unwrap_or_default();
+        parts.iter().any(|part| part.is_refused())
+            || self.requests.get(&body.request).is_some_and(|it| it.answered == Some(TAKEN_BACK))
     }
 
     /// The one currency of this device's author, once a grant says it.

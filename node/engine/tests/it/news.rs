@@ -188,7 +188,7 @@ fn what_was_taken_back_is_refused_though_the_bank_has_paid_it() {
 
 /// Two customers pay one code while the shop's phone is off.
 #[test]
-fn one_request_is_paid_once_though_the_bank_has_paid_it_twice() {
+fn second_settled_payment_of_a_request_is_kept() {
     let mut away = Away::new();
     let other = away.world.add(7, 10_000);
     let request = away.world.request(away.payee, 40);
@@ -198,5 +198,6 @@ fn one_request_is_paid_once_though_the_bank_has_paid_it_twice() {
         away.tell(items);
     }
     let verdicts = ids.map(|id| away.world.view(away.payee, &id).verdict);
-    assert_eq!(verdicts, [None, Some(PayeeVerdict::RefusedRequest)]);
+    assert_eq!(verdicts, [None, None]);
+    assert_eq!(ids.map(|id| away.world.word(away.payee, &id)), ["settled"; 2]);
 }
