@@ -14,6 +14,7 @@ pub mod counter;
 pub mod mesh;
 pub mod page;
 pub mod people;
+pub mod routing;
 pub mod wallet;
 
 use alloc::string::String;

@@ -20,6 +20,7 @@ pub mod pasted;
 mod reason;
 mod receipts;
 pub mod routes;
+mod routing;
 pub mod vouchers;
 pub mod wallet;
 

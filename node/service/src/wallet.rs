@@ -211,7 +211,7 @@ pub fn withdraw(body: &Withdraw) -> Result<Order<Withdrawn>, Refusal> {
     }))
 }
 
-fn read_link(engine: &Engine, link: &str) -> Result<named::NamedRequest, Refusal> {
+pub(crate) fn read_link(engine: &Engine, link: &str) -> Result<named::NamedRequest, Refusal> {
     let read = crate::link::read(link, &engine.replica().network());
     read.map_err(|error| Refusal::input(error).because(Some(not_read(&error))))
 }
