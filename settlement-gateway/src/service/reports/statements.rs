@@ -2,6 +2,7 @@
 //! zone.
 
 pub(super) mod classify;
+mod parts;
 
 use crate::base::house::is_house;
 use crate::base::payment_id::PaymentId;
@@ -102,10 +103,12 @@ pub(crate) async fn build_statement(
     let mut rendered = Vec::with_capacity(accounts.len());
     for (customer, row) in accounts {
         let currency = row.currency;
-        let movements = app.bank.ask(move |bank| bank.movements(customer, currency)).await?;
+        let query = app.bank.ask(move |it| (it.movements(customer, currency), it.past().clone()));
+        let ((movements, past), network) = (query.await?, app.network);
         // Read the journal on a worker thread, so that a long statement does not block settlement.
         let period = app.with_journal(move |journal| {
-            let period = movements.between(from, to);
+            let mut period = movements.between(from, to);
+            parts::merge(&mut period, &past, &network);
             journal.sound().map(|()| period)
         });
         let period = period.await?;

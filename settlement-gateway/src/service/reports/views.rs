@@ -23,7 +23,7 @@ use crate::service::current_customer::{Command, Customer};
 use crate::service::error::Problem;
 use crate::service::period::DateRange;
 use crate::storage::db::statement_labels::{LineLabel, TaxTreatment};
-use crate::storage::db::{Database, change_requests, mandates};
+use crate::storage::db::{Database, change_requests, mandates, payments};
 use crate::storage::journal::StoreError;
 use hundi_journal::account::CustomerId;
 use hundi_journal::movements::Period;
@@ -196,7 +196,7 @@ impl AccountLines {
                     ),
                 };
             }
-            if kind == ViewKind::Business && row.is_personal(db)? {
+            if kind == ViewKind::Business && row.is_personal(db, self.source.account)? {
                 row.class.flow = Flow::Other;
             }
         }
@@ -205,21 +205,29 @@ impl AccountLines {
 }
 
 impl Row {
-    /// Unless labelled otherwise, reimbursements and transfers by the bank's staff are not sales.
-    fn is_personal(&self, db: &dyn Database) -> Result<bool, StoreError> {
-        match (self.class.flow, self.label.treatment) {
+    /// Unless labelled otherwise, reimbursements, a group's settle-ups and transfers by the bank's
+    /// staff are not business.
+    fn is_personal(&self, db: &dyn Database, own: CustomerId) -> Result<bool, StoreError> {
+        let payer = match (self.class.flow, self.label.treatment) {
             (Flow::Income | Flow::Spending, Some(treatment)) => {
-                Ok(treatment == TaxTreatment::Personal)
+                return Ok(treatment == TaxTreatment::Personal);
             }
-            (Flow::Income, None) if self.class.is_reimbursement => Ok(true),
-            (Flow::Income, None) => self
-                .class
-                .payment
-                .parse::<CustomerId>()
-                .map_or(Ok(false), |it| change_requests::exists(db, &it.0)),
-            _ => Ok(false),
-        }
+            (Flow::Income, None) if self.class.is_reimbursement => return Ok(true),
+            (Flow::Income, None) => self.class.party,
+            (Flow::Spending, None) => Some(own),
+            _ => return Ok(false),
+        };
+        let Ok(CustomerId(reference)) = self.class.payment.parse() else { return Ok(false) };
+        let memo = payer.map_or(Ok(None), |it| payments::memo_of(db, &reference, &it))?;
+        Ok(memo.as_deref().is_some_and(is_settle_up)
+            || self.class.flow == Flow::Income && change_requests::exists(db, &reference)?)
     }
+}
+
+/// Recognises the memo that wallets give a settle-up. That of an offline payment is encrypted, so
+/// the wallets label its line instead.
+fn is_settle_up(memo: &str) -> bool {
+    memo.strip_prefix("Settle-up ").is_some_and(|id| id.split('-').map(str::len).eq([6, 6, 8]))
 }
 
 fn parse_period(text: Option<&str>, today: Date) -> Result<DateRange, Problem> {

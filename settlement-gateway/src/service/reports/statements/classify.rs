@@ -1,7 +1,7 @@
 //! Classifies an account's statement lines as income, spending or neither, from the journal alone.
 //! Names and memos cost database queries, so [`describe`] adds them only to lines that are shown.
 
-use super::{StatementContext, customer, device, id, render};
+use super::{StatementContext, customer, device, id, parts, render};
 use crate::base::house::is_house;
 use crate::base::payment_id::PaymentId;
 use crate::dto::external::Kind as ExternalKind;
@@ -67,7 +67,8 @@ pub(crate) async fn read(
     let (movements, past) =
         app.bank.ask(move |bank| (bank.movements(own, currency), bank.past().clone())).await?;
     let read = app.with_journal(move |journal| {
-        let (period, later) = movements.between_skipping(range.start, to, known);
+        let (mut period, later) = movements.between_skipping(range.start, to, known);
+        parts::merge(&mut period, &past, &network);
         let mut classifier = Classifier { own, past, network, escrows: BTreeMap::new() };
         let classes: Vec<Class> =
             period.movements.iter().map(|it| classifier.classify(it)).collect();
