@@ -7,6 +7,7 @@ export { decimals, readSum, sentence } from "/page/words.js";
 
 /** The language of the desk, and how it writes numbers: rupees are grouped as in India. */
 const [LANGUAGE, LOCALE] = ["en", "en-IN"];
+const localeOf = (currency) => (currency === "INR" ? LOCALE : LANGUAGE);
 
 let words = {};
 let phones = [];
@@ -43,7 +44,7 @@ export const number = (count) => new Intl.NumberFormat(LOCALE).format(count);
 const written = (minor, currency, how) => {
   const digits = decimals(currency);
   const shown = { style: "currency", currency, minimumFractionDigits: digits, maximumFractionDigits: digits, ...how };
-  return new Intl.NumberFormat(LOCALE, shown).format(minor / 10 ** digits).replace("-", "− ");
+  return new Intl.NumberFormat(localeOf(currency), shown).format(minor / 10 ** digits).replace("-", "− ");
 };
 
 /** A sum with all its decimals, so that sums stand below each other: ₹1,25,000.00. */
@@ -60,7 +61,7 @@ export const about = (minor, currency) =>
 export function zerosInWords(minor, currency) {
   const sum = minor / 10 ** decimals(currency);
   if (sum < 10_000) return "";
-  const shown = (digits) => new Intl.NumberFormat(LOCALE, { notation: "compact", compactDisplay: "long", maximumFractionDigits: digits }).format(sum);
+  const shown = (digits) => new Intl.NumberFormat(localeOf(currency), { notation: "compact", compactDisplay: "long", maximumFractionDigits: digits }).format(sum);
   const words = shown(2);
   return say(words === shown(9) ? "in-words" : "in-words-about", { words });
 }

@@ -264,7 +264,7 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
     let tasks = client.get::<RestoreTasks>("/v1/restore-tasks");
     shown += &super::restore::describe(&protection, tasks.as_ref().ok());
     let mut add = |label, text: &str| shown += &paragraph(label, text);
-    match tasks {
+    match &tasks {
         // A gateway on an earlier release lacks this route.
         Ok(_) | Err(ClientError::Refused { status: 404, .. }) => {}
         Err(error) => add("WARNING   ", &format!("cannot list restore tasks: {error}")),

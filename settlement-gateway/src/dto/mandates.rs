@@ -158,6 +158,8 @@ pub(crate) struct MandateResponse {
     pub(crate) spent_today_minor: u64,
     /// The rest of the daily cap, without the money set aside offline.
     pub(crate) left_today_minor: Option<u64>,
+    /// A minor's balance, including the money set aside offline. Null for a delegation.
+    pub(crate) balance_minor: Option<i64>,
     pub(crate) offline: OfflineStatus,
     /// Whether the spender's wallet must be unlocked for every payment.
     pub(crate) lock_required: bool,

@@ -102,10 +102,27 @@ pub(crate) async fn list(
     Ok(listed)
 }
 
+/// Returns the balance of a minor whose guardianship is in force.
+async fn minor_balance(
+    app: &Service,
+    mandate: &Mandate,
+    funds: &OfflineFunds,
+) -> Result<Option<i64>, Problem> {
+    if mandate.kind != Kind::Minor || !mandate.is_in_force() {
+        return Ok(None);
+    }
+    let account = hundi_journal::account::Account::Customer(CustomerId(mandate.spender));
+    let currency =
+        hundi_node::money::parse_currency(&mandate.currency).map_err(Problem::internal)?;
+    let online = app.bank.ask(move |bank| bank.books().balance(account, currency)).await?;
+    Ok(i64::try_from(online + i128::from(funds.unspent())).ok())
+}
+
 async fn render(app: &Service, mandate: Mandate, role: Role) -> Result<MandateResponse, Problem> {
     let funds = OfflineFunds::load(app, &mandate).await?;
     let offline = offline::status(app, &mandate, &funds).await?;
     let spent = enforce::spent_today(app, &mandate).await?;
+    let balance_minor = minor_balance(app, &mandate, &funds).await?;
     app.with_db_at(move |db, now| {
         let policy = &mandate.policy;
         let payees = policy.allow_payees.iter().chain(&policy.deny_payees);
@@ -126,6 +143,7 @@ async fn render(app: &Service, mandate: Mandate, role: Role) -> Result<MandateRe
             left_today_minor: policy
                 .day_max_minor
                 .map(|limit| limit.saturating_sub(spent).saturating_sub(funds.charge(&mandate))),
+            balance_minor,
             offline,
             lock_required: mandate.kind == Kind::Minor && mandate.is_in_force(),
             is_mandatory: mandate.is_mandatory,

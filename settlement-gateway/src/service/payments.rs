@@ -14,6 +14,7 @@ pub(crate) mod pay;
 pub(crate) mod payees;
 pub(crate) mod payment_codes;
 pub(crate) mod phone_sales;
+pub(crate) mod problem_reports;
 pub(crate) mod receipt_codes;
 pub(crate) mod refunds;
 pub(crate) mod requests;

@@ -18,8 +18,8 @@ use super::offline::{
 };
 use super::orders;
 use super::payments::{
-    aliases, complaints, contacts, detail, list, pay, receipt_codes, refunds, requests,
-    split_bills, sweep_rules,
+    aliases, complaints, contacts, detail, list, pay, problem_reports, receipt_codes, refunds,
+    requests, split_bills, sweep_rules,
 };
 use super::posting::{holds, kill_switches};
 use super::reports::{auditor_workbook, consents, journal, reconciliation, settlements, views};
@@ -128,6 +128,7 @@ pub(crate) static CUSTOMER_COMMANDS: LazyLock<Vec<Command<CurrentCustomer>>> =
                     detail::commands(),
                     pay::commands(),
                     mandates::pay::commands(),
+                    problem_reports::commands(),
                     receipt_codes::commands(),
                     refunds::commands(),
                     requests::commands(),

@@ -469,3 +469,25 @@ async fn no_mix_of_online_and_offline_payments_exceeds_the_caps() {
         run(move |family| spend_at_random(family, kind)).await;
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn recalled_offline_money_makes_room_in_a_minors_daily_cap() {
+    run(|mut family| {
+        family.link("minors", &caps(1_000, 1_000, 600));
+        let mut phone = device(&family.bank, RAVI);
+        assert_eq!(family.set_limit(&phone).0, 200);
+        let (asha, ravi) = (family.login(ASHA), family.login(RAVI));
+        let mandate = until(&asha, &family.path, |it| it["offline"]["reserved_minor"] == 600);
+        assert_eq!([&mandate["left_today_minor"], &mandate["balance_minor"]], [400, FUNDS]);
+        let grants = family.grants(&phone);
+        let open = grants["grants"].as_array().unwrap().iter().find(|it| it["limit_minor"] != 0);
+        let (serial, own) = (number(&open.unwrap()["serial"]), hundi_people::Payee::from(&phone));
+        let recall = phone.pay_under(serial.try_into().unwrap(), own, 50).item;
+        let entries = [data_encoding::HEXLOWER.encode(&recall)];
+        let order = json!({ "to": family.accounts[2], "amount_minor": 450, "entries": entries });
+        assert_eq!(ravi.move_by("first", "/v1/payments", &order).0, 200);
+        assert_eq!(family.wait_for_spent(450)["balance_minor"], FUNDS - 450);
+        assert!(!family.pay_online(&ravi, "second", 551));
+    })
+    .await;
+}

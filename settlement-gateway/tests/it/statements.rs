@@ -268,3 +268,64 @@ async fn a_month_ends_at_midnight_in_the_banks_time_zone() {
     test.await;
     gateway.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn parts_of_an_offline_payment_are_one_line() {
+    run(|bank, public| {
+        let (asha, account, mut phone) = wallet(bank, public, "Asha", 11);
+        let (shop, _, shop_phone) = wallet(bank, public, "Shop", 12);
+        let [first, second] = [1, 2].map(|it| hundi_ledger::id::RequestId([it; 8]).in_parts());
+        let entries = [(first, 500), (first, 250), (second, 30)]
+            .map(|(id, minor)| phone.pay_request(1, Payee::from(&shop_phone), id, minor).item);
+        bank.submit(&entries);
+        assert_eq!(line(&shop, "combined", 750)["line"]["balance_minor"], 100_750);
+        assert_eq!(line(&shop, "combined", 30)["flow"], "income");
+        let month = text(&bank.read("/v1/days")["today"])[..7].to_owned();
+        let file = asha.read(&format!("/v1/accounts/{account}/statements/{month}.json"));
+        let changes = items(&file["accounts"][0]["lines"])
+            .iter()
+            .map(|it| it["change_minor"].as_i64().unwrap());
+        assert_eq!(changes.collect::<Vec<_>>(), [100_000, -750, -30]);
+        [&asha, &shop].into_iter().for_each(assert_reconciled);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn settle_up_is_personal_unless_labelled() {
+    run(|bank, public| {
+        let [(asha, ..), (shop, till, _)] =
+            [("Asha", 11), ("Shop", 12)].map(|(name, seed)| wallet(bank, public, name, seed));
+        for (minor, memo) in [(700, "Settle-up 0a1b2c-3d4e5f-01234567"), (800, "Settle-up lunch")] {
+            send(&asha, "/v1/payments", json!({ "to": till, "amount_minor": minor, "memo": memo }));
+        }
+        assert_eq!(
+            [700, 800].map(|it| line(&shop, "business", it)["flow"].clone()),
+            ["other", "income"]
+        );
+        assert_eq!(line(&asha, "business", -700)["flow"], "other");
+        label(&shop, "business", &line(&shop, "business", 700), json!({ "treatment": "invoiced" }));
+        assert_eq!(line(&shop, "business", 700)["flow"], "income");
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn reported_problem_becomes_one_complaint() {
+    run(|bank, public| {
+        let (asha, account, _) = wallet(bank, public, "Asha", 11);
+        let path = format!("/v1/payments/{}/problems", "ab".repeat(32));
+        let report = |text: &str| asha.post(&path, &json!({ "text": text }));
+        let first = report("Charged twice").1;
+        assert_eq!(report("Charged twice").1, first);
+        let calls = bank.read("/v1/calls");
+        let [call] = items(&calls["calls"]) else { panic!("{calls}") };
+        assert_eq!([&call["id"], &call["account"]], [&first["id"], &json!(account)]);
+        assert_eq!(call["said"]["text"], format!("Charged twice\n\nPayment {}", "ab".repeat(32)));
+        assert_eq!(report(" ").0, 400);
+        assert_eq!(asha.post("/v1/payments/x/problems", &json!({ "text": "a" })).0, 404);
+        let last = (0..10).map(|it| report(&it.to_string()).1).last().unwrap();
+        assert_eq!(last["code"], "many-reports");
+    })
+    .await;
+}

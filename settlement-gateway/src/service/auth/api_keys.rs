@@ -63,6 +63,7 @@ pub(crate) fn customer_scopes((is_change, path): Route) -> RequiredScopes {
         }
         (true, _, "/v1/payments/{id}/refunds" | "/v1/orders/{id}/refunds") => Some(&[Refund]),
         (true, _, "/v1/orders/{id}/return-surplus") => Some(&[Refund]),
+        (true, _, "/v1/payments/{id}/problems") => None,
         (true, "offline-payments", _) => Some(&[TakePayments]),
         (true, _, "/v1/orders/{id}/pay") => Some(&[PayOut]),
         (true, "orders" | "payment-links", _) => Some(&[TakePayments]),

@@ -54,7 +54,8 @@ pub(super) fn phone(app: &Service, text: &str) -> Result<String, Problem> {
     let phone = Phone::parse_in_country(text, app.state.config.phone_country)
         .map(|it| it.as_str().to_owned());
     phone.ok_or_else(|| {
-        Problem::input("enter the full phone number, such as +91 98765 43210").with_code("phone")
+        let example = Phone::example(app.state.config.phone_country);
+        Problem::input(format!("enter the full phone number, such as {example}")).with_code("phone")
     })
 }
 

@@ -148,7 +148,8 @@ fn normalise_details(app: &Service, typed: SetDetails) -> Result<SetDetails, Pro
             let phone =
                 Phone::parse_in_country(text, rules.phone_country).map(|it| it.as_str().to_owned());
             phone.ok_or_else(|| {
-                wrong(text, "phone", "phone number: enter it in full, such as +91 98765 43210")
+                let example = Phone::example(rules.phone_country);
+                wrong(text, "phone", &format!("phone number: enter it in full, such as {example}"))
             })
         })?,
         email: each(typed.email, &|text| {

@@ -151,7 +151,10 @@ pub(crate) async fn find(app: &Service, id: &str) -> Result<Holder, Problem> {
 async fn add(Call { app, .. }: Call, body: AddHolder) -> Result<HolderLink, Problem> {
     let (customer, row) = find_open(&app, &body.account).await?;
     let invalid_contact = || {
-        Problem::input("enter a full phone number, such as +91 98765 43210, or an e-mail address")
+        let example = Phone::example(app.state.config.phone_country);
+        Problem::input(format!(
+            "enter a full phone number, such as {example}, or an e-mail address"
+        ))
     };
     let phone = match body.phone.trim() {
         "" if !body.email.trim().is_empty() => Phone::placeholder(&customer.0),

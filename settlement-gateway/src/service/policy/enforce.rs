@@ -52,6 +52,10 @@ pub(crate) async fn admit(
         )
         .with_code("payee-changed"));
     }
+    if !paid.recalled.is_empty() {
+        // Money recalled from an offline limit no longer counts towards the daily cap.
+        app.bank.handle(vec![Input::Submit { items: paid.recalled.clone() }]).await?;
+    }
     projection::catch_up(app).await?;
     let mut permit =
         Permit { attempt: random()?, at_micros: app.clock.micros(), spends: Vec::new() };

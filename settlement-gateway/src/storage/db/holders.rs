@@ -179,6 +179,11 @@ impl Phone {
             .then(|| Self(format!("+{code}{rest}")))
     }
 
+    /// Formats an example for error messages, with the bank's calling code.
+    pub(crate) fn example(country: u16) -> String {
+        format!("+{country} 98765 43210")
+    }
+
     /// Parses a national or international number, with `country` as the default calling code.
     pub(crate) fn parse_in_country(text: &str, country: u16) -> Option<Self> {
         let digits = digits(text);

@@ -50,7 +50,7 @@ pub(super) async fn apply(
     let (name, currency) = (validate::name(&body.name)?, parse_currency(&body.currency));
     let country = public.app.state.config.phone_country;
     let phone = Phone::parse_in_country(&body.phone, country).ok_or_else(|| {
-        let detail = "enter the full phone number, such as +91 98765 43210";
+        let detail = format!("enter the full phone number, such as {}", Phone::example(country));
         Problem::input(detail).with_code("phone")
     })?;
     let id = secret()?;
