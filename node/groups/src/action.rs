@@ -31,6 +31,11 @@ pub(crate) enum Action {
         bill: String,
         amounts: Amounts,
     },
+    /// Sets a bill's date, in Unix seconds.
+    Date {
+        bill: String,
+        at: u32,
+    },
     Cash {
         from: String,
         to: String,
@@ -69,7 +74,11 @@ impl Group {
     pub(crate) fn act(&mut self, action: Action) -> Result<(), Refusal> {
         let me = hex(&self.me());
         let row = match action {
-            Action::Payers { .. } | Action::Exact { .. } | Action::Undo(_) | Action::Clear
+            Action::Payers { .. }
+            | Action::Exact { .. }
+            | Action::Date { .. }
+            | Action::Undo(_)
+            | Action::Clear
                 if !self.document.present().contains(&me) =>
             {
                 return Err(Refusal::Outside);
@@ -88,6 +97,12 @@ impl Group {
                     ]);
                 }
                 return self.set_amounts(&bill, &amounts, fields, vec![format!("b/{bill}/i/")]);
+            }
+            Action::Date { bill, at } => {
+                self.bill(&bill).ok_or(Refusal::Missing)?;
+                let effects = (vec![(format!("b/{bill}/date"), at.to_string())], Vec::new());
+                self.check_room(&effects)?;
+                return self.commit(Kind::Edit, &bill, effects);
             }
             Action::Cash { from, to, minor, bill } => {
                 return self.commit_settlement(Kind::Cash, &self.draft(from, to, minor, bill)?);

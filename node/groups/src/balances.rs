@@ -6,6 +6,7 @@ use crate::collection::{Collection, State};
 use crate::document::Document;
 use crate::group::Group;
 use crate::legacy;
+use crate::participants::REFUND;
 use crate::people::hex;
 use crate::settlement::{Payment, deduplicate};
 use crate::split::divide;
@@ -62,6 +63,10 @@ pub(crate) struct Expense {
     is_disputed: bool,
     /// Whether later payments cover part of it, so that collecting it would charge someone twice.
     is_settling: bool,
+    /// Whether it is money that came back: its one participant received it for the payers.
+    is_refund: bool,
+    /// The members who may still be included.
+    pub(crate) late_joiners: Vec<String>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -168,8 +173,17 @@ impl Books<'_> {
                 target.pay([by_device(&share.from), collector], share.amount_minor);
             }
         }
-        let is_disputed = !bill.disputes.is_empty();
-        Expense { heading: bill.heading, payers, net, due, hold, is_disputed, is_settling: false }
+        Expense {
+            is_disputed: !bill.disputes.is_empty(),
+            is_settling: false,
+            is_refund: document.text(&format!("b/{}/kind", bill.heading.id)) == REFUND,
+            late_joiners: document.late_joiners(&bill, people),
+            heading: bill.heading,
+            payers,
+            net,
+            due,
+            hold,
+        }
     }
 }
 

@@ -18,6 +18,7 @@ mod group;
 mod history;
 mod legacy;
 pub mod page;
+mod participants;
 mod people;
 mod sealing;
 mod settlement;

@@ -5,6 +5,7 @@ use crate::action::Action;
 use crate::edit::Edit;
 use crate::former::Cursor;
 use crate::group::{Group, Invitation, Person, Refusal};
+use crate::participants::Participation;
 use crate::people::{hex, unhex};
 use hundi_engine::board::MESSAGE_BYTES_MAX;
 use hundi_ledger::codec;
@@ -39,6 +40,7 @@ enum CallKind {
     Edit(Edit),
     /// Returns no bytes if nothing changed.
     Act(Action),
+    Participate(Participation),
     Summary,
     History,
     /// The group, and all of one bill.
@@ -118,6 +120,10 @@ impl Page {
             CallKind::Act(action) => {
                 self.group()?.act(action)?;
                 (Value::Null, changed(self.group()?))
+            }
+            CallKind::Participate(change) => {
+                self.group()?.participate(change, &entropy)?;
+                stored(self.group()?)
             }
             CallKind::Summary => (json!(self.group()?.summary()), Vec::new()),
             CallKind::History => (json!(self.group()?.history()), Vec::new()),

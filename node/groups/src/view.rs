@@ -51,7 +51,7 @@ pub struct Heading {
     pub id: String,
     /// Under this the bank collects it, once.
     pub reference: String,
-    /// When it was added, by that phone's clock.
+    /// Its date; by default when it was added, by that phone's clock.
     pub at: u64,
     /// What for.
     pub title: String,
@@ -247,7 +247,7 @@ fn heading(document: &Document, id: &str) -> Option<Heading> {
     Some(Heading {
         id: id.to_owned(),
         reference: hex(&people::unhex::<[u8; 16]>(reference)?),
-        at: at.parse::<u32>().unwrap_or(0).into(),
+        at: text("date").parse::<u32>().or_else(|_| at.parse()).unwrap_or(0).into(),
         title: text("title").to_owned(),
         minor: Some(minor(text("sum"))).filter(|it| *it > 0).unwrap_or_else(of_items),
         is_asked: document.versions(&format!("b/{id}/asked")).any(|it| it.text != FIXED),
@@ -285,7 +285,7 @@ fn disputes(document: &Document, bill: &str) -> Vec<Dispute> {
         let texts = written.iter().rev().filter(|it| said.insert(&it.text));
         let texts: Vec<Text> =
             texts.map(|it| Text { by: hex(&it.by), text: it.text.clone() }).collect();
-        (texts.len() > 1 && what != "asked" && !what.starts_with("hold/"))
+        (texts.len() > 1 && !["asked", "date"].contains(&what) && !what.starts_with("hold/"))
             .then(|| Dispute { what: what.to_owned(), texts })
     };
     document.under(&format!("b/{bill}/")).filter_map(dispute).collect()

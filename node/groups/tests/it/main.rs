@@ -4,6 +4,7 @@
 mod balances;
 mod bills;
 mod members;
+mod participants;
 mod phone;
 
 use hundi_engine::board::{Board, InMemory, Question};

@@ -1,0 +1,161 @@
+//! Changes to who takes part in bills: friends without an account, late joiners, and money that
+//! came back. All are written in keys from which older wallets compute the same balances.
+
+use crate::edit::{NAME_MAX, line, sum};
+use crate::group::{Group, MEMBERS_MAX, Person, Refusal};
+use crate::history::Kind;
+use crate::legacy::{EXACT, FIXED};
+use crate::people::{about, hex};
+use crate::sealing::Keys;
+use crate::split::divide;
+use crate::view::{self, Bill, position};
+use hundi_engine::board::{PEOPLE_MAX, Sender};
+use hundi_ledger::id::SealingKey;
+use serde::Deserialize;
+
+/// Prefix of the device of a guest, who has no wallet. The bank knows no such payer.
+const GUEST: &str = "guest:";
+/// The value of a bill's `kind` key for money that came back.
+pub(crate) const REFUND: &str = "refund";
+
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Participation {
+    /// Adds a friend without an account.
+    AddGuest(String),
+    /// Gives a guest's shares and payments to a member.
+    MergeGuest { guest: String, member: String },
+    /// Answers whether a member shares the bills from before they joined.
+    EarlierBills { member: String, takes_part: bool },
+    /// Records money that `to` received, and that belongs to `among` equally.
+    Refund { title: String, minor: u64, at: u32, to: String, among: Vec<String> },
+}
+
+impl Group {
+    pub(crate) fn participate(
+        &mut self,
+        change: Participation,
+        entropy: &[u8; 32],
+    ) -> Result<(), Refusal> {
+        if !self.document.present().contains(&hex(&self.me())) {
+            return Err(Refusal::Outside);
+        }
+        if self.document.is_full() {
+            return Err(Refusal::Full);
+        }
+        match change {
+            Participation::AddGuest(name) => self.add_guest(&name, entropy),
+            Participation::MergeGuest { guest, member } => self.merge_guest(&guest, &member),
+            Participation::EarlierBills { member, takes_part } => {
+                self.share_earlier_bills(&member, takes_part)
+            }
+            Participation::Refund { title, minor, at, to, among } => {
+                let made = format!("{} {at}", hex(&entropy[..16]));
+                self.add_refund([line(&title, NAME_MAX)?, made], minor, &to, among)
+            }
+        }
+    }
+
+    fn add_guest(&mut self, name: &str, entropy: &[u8; 32]) -> Result<(), Refusal> {
+        if self.document.present().len() >= MEMBERS_MAX
+            || self.document.members().len() >= PEOPLE_MAX - MEMBERS_MAX
+        {
+            return Err(Refusal::Full);
+        }
+        // No wallet encrypts to this key, which has small order.
+        let sender = Sender { sealing: SealingKey([0; 32]), ..Keys::new(entropy).sender };
+        let id = hex(&sender.id());
+        let guest = Person { name: line(name, NAME_MAX)?, device: format!("{GUEST}{id}") };
+        let (document, present) = (&self.document, self.document.present());
+        let mut written = document.joining(&sender, guest);
+        written.extend(document.unfixed_bills().flat_map(|it| document.fix_shares(it, &present)));
+        self.commit(Kind::Join, &id, (written, Vec::new()))
+    }
+
+    /// Members with the same device are one person, as after rejoining.
+    fn merge_guest(&mut self, guest: &str, member: &str) -> Result<(), Refusal> {
+        let members = self.document.members();
+        let find = |id: &str, is_guest: bool| {
+            let found = members.iter().find(|it| hex(&it.id) == id && !it.is_gone);
+            found.filter(|it| it.person.device.starts_with(GUEST) == is_guest)
+        };
+        let (from, to) = find(guest, true).zip(find(member, false)).ok_or(Refusal::Missing)?;
+        // Two shares or two receipts of one person would collapse into one.
+        let people = view::people(&self.document);
+        let summary = self.summary();
+        if position(&people, member).is_none_or(|it| summary.involves(&people[it])) {
+            return Err(Refusal::Missing);
+        }
+        let written = vec![
+            (about(&from.id, "device"), to.person.device.clone()),
+            (about(&from.id, "gone"), member.to_owned()),
+        ];
+        // The guest's shares count only where the member has no value of their own.
+        let erased = self.document.bill_ids().map(|it| format!("b/{it}/w/{member}")).collect();
+        self.write((written, erased))
+    }
+
+    fn share_earlier_bills(&mut self, member: &str, takes_part: bool) -> Result<(), Refusal> {
+        let bills = self.summary().bills.into_iter();
+        let earlier = bills.filter(|it| it.late_joiners.iter().any(|it| it == member));
+        let rows = earlier.map(|it| {
+            let id = it.heading.id;
+            ((format!("b/{id}/w/{member}"), u8::from(takes_part).to_string()), id)
+        });
+        if takes_part {
+            rows.into_iter()
+                .try_for_each(|(row, id)| self.commit(Kind::Edit, &id, (vec![row], Vec::new())))
+        } else {
+            self.write((rows.map(|(row, _)| row).collect(), Vec::new()))
+        }
+    }
+
+    /// A refund is a bill in reverse: those who get a part have paid it for the receiver.
+    fn add_refund(
+        &mut self,
+        [title, made]: [String; 2],
+        minor: u64,
+        to: &str,
+        among: Vec<String>,
+    ) -> Result<(), Refusal> {
+        let present = self.document.present();
+        if !present.contains(to) || !among.iter().all(|it| present.contains(it)) {
+            return Err(Refusal::Missing);
+        }
+        if minor == 0 || among.is_empty() {
+            return Err(Refusal::Empty);
+        }
+        let parts = divide(minor, &vec![1; among.len()]);
+        let payers = self.document.encode_payers(&among.into_iter().zip(parts).collect());
+        let (id, weight) = (self.fresh_id(), format!("w/{to}"));
+        let fields = [
+            ("made", made),
+            ("title", title),
+            ("sum", sum(minor)?),
+            ("to", payers),
+            (&weight, "1".to_owned()),
+            ("asked", FIXED.to_owned()),
+            ("kind", REFUND.to_owned()),
+        ];
+        let written = fields.map(|(field, text)| (format!("b/{id}/{field}"), text));
+        self.commit(Kind::Add, &id, (written.into(), Vec::new()))
+    }
+}
+
+impl crate::document::Document {
+    /// Lists the members who joined after a bill, and about whose share nobody has decided.
+    pub(crate) fn late_joiners(&self, bill: &Bill, people: &[view::Person]) -> Vec<String> {
+        let id = &bill.heading.id;
+        let is_closed = bill.heading.is_asked
+            || self.text(&format!("b/{id}/kind")) == REFUND
+            || bill.items.iter().any(|it| it.id.starts_with(EXACT));
+        let weights = format!("b/{id}/w/");
+        let late = people.iter().zip(&bill.parts).filter(|(it, part)| {
+            !is_closed
+                && !it.member.is_gone
+                && part.weight == 0
+                && it.said(self, &weights).is_empty()
+        });
+        late.map(|(it, _)| it.member.id.clone()).collect()
+    }
+}

@@ -1,0 +1,78 @@
+//! Guests, late joiners, bill dates and money that came back.
+
+use super::phone::{Phone, list, phones, sync};
+use super::{add, friends, join};
+use serde_json::{Value, json};
+
+fn add_guest(phone: &mut Phone, name: &str) -> Value {
+    phone.ok(json!({ "participate": { "add_guest": name } }));
+    list(&phone.summary()["accounts"]).pop().unwrap()["id"].clone()
+}
+
+#[test]
+fn guest_shares_bills_and_settles_in_cash() {
+    let (mut all, mut board) = phones(["Asha", "Ravi"]);
+    let guest = add_guest(&mut all[0], "Dadi");
+    all[0].add(900);
+    sync(&mut all, &mut board);
+    assert_eq!(all[1].balances(), [600, -300, -300]);
+    let asha = all[0].id.clone();
+    all[1].act(json!({ "cash": { "from": guest, "to": asha, "minor": 300 } }));
+    sync(&mut all, &mut board);
+    assert_eq!(all[0].balances(), [300, -300, 0]);
+}
+
+#[test]
+fn member_takes_over_a_guest_only_without_shares_of_their_own() {
+    let (mut all, mut board) = phones(["Asha", "Ravi"]);
+    let (guest, ravi) = (add_guest(&mut all[0], "R."), all[1].id.clone());
+    let merge = json!({ "participate": { "merge_guest": { "guest": guest, "member": ravi } } });
+    let bill = all[0].add(900);
+    assert_eq!(all[0].call(merge.clone(), &[]).0["refused"], "missing");
+    all[0].change(&bill, json!({ "weight": [ravi, 0] }));
+    all[0].ok(merge);
+    sync(&mut all, &mut board);
+    assert_eq!(all[1].balances(), [450, -450]);
+    assert_eq!(all[1].summary()["accounts"][1]["id"], ravi);
+}
+
+#[test]
+fn late_joiner_is_offered_earlier_bills_once() {
+    for (takes_part, balances) in [(true, [600, -600]), (false, [0, 0])] {
+        let ([mut asha], mut board) = friends(["Asha"]);
+        for minor in [1_000, 200] {
+            add(&mut asha, "Hotel", minor);
+        }
+        super::visit(&mut asha, &mut board);
+        let mut ravi = Phone::open(&join(&asha.invitation().unwrap(), "Ravi", &mut board).save());
+        let member = ravi.id.clone();
+        assert_eq!(ravi.summary()["bills"][1]["late_joiners"], json!([member]));
+        let answer = json!({ "member": member, "takes_part": takes_part });
+        ravi.ok(json!({ "participate": { "earlier_bills": answer } }));
+        assert_eq!(ravi.balances(), balances);
+        assert!(list(&ravi.summary()["bills"]).iter().all(|it| it["late_joiners"] == json!([])));
+    }
+}
+
+#[test]
+fn refund_is_owed_to_those_who_share_it() {
+    let (mut all, mut board) = phones(["Asha", "Ravi", "Meena"]);
+    let ids = all.each_ref().map(|it| it.id.clone());
+    all[0].add(900);
+    let refund = json!({ "title": "Deposit", "minor": 300, "at": 5, "to": ids[0], "among": ids });
+    all[0].ok(json!({ "participate": { "refund": refund } }));
+    sync(&mut all, &mut board);
+    assert_eq!(all[2].balances(), [400, -200, -200]);
+    assert_eq!(all[2].summary()["bills"][0]["is_refund"], true);
+}
+
+#[test]
+fn bill_date_is_changed_and_undone() {
+    let ([mut asha], _) = phones(["Asha"]);
+    let bill = asha.add(900);
+    asha.act(json!({ "date": { "bill": bill, "at": 86_400 } }));
+    assert_eq!(asha.summary()["bills"][0]["at"], 86_400);
+    let event = asha.history()[0]["id"].clone();
+    asha.act(json!({ "undo": event }));
+    assert_eq!(asha.summary()["bills"][0]["at"], 0);
+}
