@@ -5,6 +5,7 @@ import { Problem } from "/page/codes.js";
 import { forgetListed } from "/page/credited.js";
 import { beginAgain } from "/page/device.js";
 import { Back, Dock } from "/page/parts.js";
+import { LAST_BALANCE } from "/page/purse.js";
 import { money, say } from "/page/words.js";
 
 /** @param {{ invitation: string, payments: any[], balance: any, go: import("./platform.js").Go }} props */
@@ -13,8 +14,7 @@ export function Again({ invitation, payments, balance, go }) {
   const waits = payments.filter((it) => it.direction === "in" && it.state === "received").reduce((sum, it) => sum + it.amount_minor, 0);
   const begin = () => {
     forgetListed();
-    localStorage.removeItem("aliases");
-    localStorage.removeItem("external-payments");
+    ["aliases", "contacts", "external-payments", LAST_BALANCE].forEach((key) => localStorage.removeItem(key));
     import("/page/vouchers.js").then((it) => it.forgetVouchers()).finally(() => beginAgain(invitation));
   };
   return html`<section class="screen"><div class="middle"><h1 class="name">${say("again-sure")}</h1><p class="soft">${say("again-why")}</p>

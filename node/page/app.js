@@ -15,21 +15,25 @@ import { Home } from "/page/home.js";
 import { Digits, Join, Unusable, isJoining } from "/page/join.js";
 import { lazyPart, screenToResume } from "/page/lazy.js";
 import { Lock } from "/page/lock.js";
+import { go, useRoute } from "/page/navigation.js";
 import { Online } from "/page/online.js";
 import { Message } from "/page/parts.js";
 import { Asked, Confirm, Pay } from "/page/pay.js";
 import { bankNow, isPayment, noteClock, tellApart, waitsForPayee } from "/page/payment.js";
-import { People, Person, tellBank } from "/page/people.js";
+import { tellBank } from "/page/people.js";
 import { platform } from "/page/platform.js";
+import { useLastBalance } from "/page/purse.js";
 import { useExternal } from "/page/rails.js";
 import { CheckReceipt, ShowReceipt } from "/page/receipts.js";
+import { inferRole } from "/page/role.js";
 import { isPutAway, openSale, tellWithdrawn } from "/page/sale.js";
 import { LAZY_SCREENS, loadEssentials } from "/page/screens.js";
 import { ShortCode, Taken } from "/page/taken.js";
+import { guardTaps } from "/page/tap-guard.js";
 import { Village, callBoxes, learn } from "/page/village.js";
 import { withVouchers } from "/page/voucher-sale.js";
 import { Waiting } from "/page/waiting.js";
-import { language, say, speak } from "/page/words.js";
+import { language, say, setHomeCurrency, speak } from "/page/words.js";
 
 /** How often the device is asked what is new, milliseconds. */
 const LOOK_EVERY = 1000;
@@ -43,7 +47,7 @@ const AWAY_AFTER = 3000;
 const REOPEN_TIMEOUT_MS = 15_000;
 
 const Newcomer = lazyPart("/page/newcomer.js", "Newcomer");
-const SCREENS = { Ask, Asked, CheckReceipt, Collect, Confirm, Detail, Digits, Home, Lock, Online, Pay, People, Person, Poster, Refund, ShortCode, ShowReceipt, Taken, Village, Waiting, ...LAZY_SCREENS, ...platform.screens };
+const SCREENS = { Ask, Asked, CheckReceipt, Collect, Confirm, Detail, Digits, Home, Lock, Online, Pay, Poster, Refund, ShortCode, ShowReceipt, Taken, Village, Waiting, ...LAZY_SCREENS, ...platform.screens };
 
 /** Screens at which somebody waits for a payment. */
 const AWAITING = ["Ask", "Collect", "Poster", "Online"];
@@ -73,15 +77,9 @@ function Wallet() {
   const [device, setDevice] = useState({ state: "opening" });
   const [putOff, setPutOff] = useState(false);
   const [, redraw] = useState(0);
-  const [at, setAt] = useState(beginning);
+  const at = useRoute(beginning, Boolean(known));
   const bank = useExternal(useBank(known ?? {}, AWAITING.includes(at.screen)));
   const family = useFamily(bank.account);
-  const go = useCallback((screen, parts = {}) => {
-    // The phone's own "back" leads to the first screen, and not out of the wallet.
-    if ((screen !== "Home" || parts.keypad) && !history.state) history.pushState("inside", "");
-    setAt(({ visit = 0 }) => ({ screen, visit: visit + 1, ...parts }));
-    scrollTo(0, 0);
-  }, []);
   const news = useArrived({ ...bank, payments: known?.payments }, at, go);
   const claims = useClaims(device.state === "open" && Boolean(known?.own?.joined));
   const isAway = useAway(Boolean(known?.own) && !known.own.frozen && (!known.own.online || bank.isSilent), known?.own?.reopening);
@@ -90,6 +88,7 @@ function Wallet() {
   /** All payments, whichever way they went, the newest first. */
   const list = useMemo(() => [...(known?.payments ?? []).filter(isPayment), ...credits, ...(familyFeature?.approvedPayments(credits) ?? [])]
     .sort((one, other) => other.time - one.time), [known?.payments, credits, familyFeature && family]);
+  const lastBalance = useLastBalance(bank.account, known ?? {});
   const look = useCallback(async () => {
     try {
       const own = await phone();
@@ -102,6 +101,7 @@ function Wallet() {
       balance.returning_minor = offlineFeature?.returning(payments);
       payments.push(...(await offlineFeature?.refreshKeys(own)) ?? []);
       tellApart(payments);
+      setHomeCurrency(balance.currency);
       // What has not changed is not looked through again.
       const said = JSON.stringify(payments);
       setKnown((before) => ({ own, balance, alerts, said, payments: before?.said === said ? before.payments : payments }));
@@ -111,11 +111,6 @@ function Wallet() {
     }
   }, []);
   useEffect(() => watch(setDevice), []);
-  useEffect(() => {
-    const back = () => go("Home");
-    addEventListener("popstate", back);
-    return () => removeEventListener("popstate", back);
-  }, []);
   useEffect(() => {
     // Whoever closed the page in the middle of paying goes on there.
     const last = known?.payments?.find(waitsForPayee);
@@ -154,16 +149,18 @@ function Wallet() {
     return html`<${Join} key=${language} own=${known.own} isPrivate=${device.isPrivate} invitation=${brought.invitation} look=${look} redraw=${() => redraw((it) => it + 1)} />`;
   }
   if (!known.balance.currency) return html`<${Newcomer} />`;
+  inferRole(list);
   const reads = known.own?.digits && !putOff && at.screen === "Home";
   const Screen = SCREENS[reads ? "Digits" : at.screen];
   const later = () => { setPutOff(true); go("Home"); };
   // The first screen keeps what is typed; all others begin anew with each visit.
   const key = at.screen === "Home" ? language : `${language} ${at.visit}`;
-  const all = { ...bank, ...known, ...news, ...at, route: at, list, family, claims, freshness, isAway, isNear: known.own?.boxes.length > 0, go, look, later };
+  const all = { ...bank, ...known, ...news, ...at, route: at, list, lastBalance, family, claims, freshness, isAway, isNear: known.own?.boxes.length > 0, go, look, later };
   return html`<${Toast} arrived=${Screen !== Home && !news.arrived?.stays && news.arrived} /><${Screen} key=${key} ...${all} />
     ${platform.Overlay && html`<${platform.Overlay} key="overlay" ...${all} />`}`;
 }
 
+guardTaps();
 await speak();
 const app = document.getElementById("app");
 app.replaceChildren();

@@ -3,7 +3,8 @@
 import { html, useEffect, useRef, useState } from "/page/vendor/preact.js";
 import { Icon, Marks, Seal, Small, Sum, Yet } from "/page/parts.js";
 import { called, isPayment, latest, paidVia, spoken, sureness, why } from "/page/payment.js";
-import { end, openSale, pays, takeBack } from "/page/sale.js";
+import { sells } from "/page/role.js";
+import { close, end, openSale, pays } from "/page/sale.js";
 import { announce, speakAloud } from "/page/sound.js";
 import { clock, money, say } from "/page/words.js";
 
@@ -77,7 +78,7 @@ export function useArrived({ payments, credits, isHeard, account }, at, go) {
     if (others.length === waiting.current.length && sureness(payment).sure) announce(spoken(sumOf(payment), payment.name));
     if (openSale() && pays(payment, openSale().request)) end();
     change(() => [{ ...payment, stays: true }, ...others.filter((it) => !isOver(it))]);
-    go("Home", { keypad: true });
+    go("Home", { keypad: !sells() });
   };
   useEffect(() => {
     if (!payments) return;
@@ -98,8 +99,8 @@ export function useArrived({ payments, credits, isHeard, account }, at, go) {
     if (paid && sold.current !== paid.ref) {
       sold.current = paid.ref;
       markTold(paid.ref);
-      // Whoever else pays by that code gets the money back.
-      takeBack(sale).catch(end).then(() => received(paid));
+      close(sale);
+      received(paid);
     }
     // What a phone has promised is told by the device that is paid, when that has judged it. A voucher was told when it was taken.
     tell(news("bank", credits.filter((it) => !it.counterparty && !it.voucher)));

@@ -9,13 +9,15 @@ import { ask, shows } from "/page/device.js";
 import { askKey } from "/page/family.js";
 import { TAGS, fill } from "/page/languages.js";
 import { loadFeature } from "/page/lazy.js";
+import { replace } from "/page/navigation.js";
 import { Back, Bar, Dock, Icon, Sum } from "/page/parts.js";
 import { bankNow, called, sureness } from "/page/payment.js";
 import { useShare } from "/page/picture.js";
 import encodeQR from "/page/vendor/qr.js";
 import { platform } from "/page/platform.js";
 import { isReceipt, takeReceipt, tillLink } from "/page/receipts.js";
-import { begin, cancelled, createRequest, end, noteCancelled, openSale, pays, takeBack } from "/page/sale.js";
+import { sells } from "/page/role.js";
+import { begin, cancel, createRequest, end, isOtherSale, leave, markOffline, openSale, pays } from "/page/sale.js";
 import { isShort, takeScanned } from "/page/taken.js";
 import { PaidInPart } from "/page/voucher-sale.js";
 import { clock, date, say } from "/page/words.js";
@@ -44,30 +46,32 @@ export function Ask({ own: phone, request, memo, whole, claims, payments, freshn
     received(paid);
   }, [paid?.id]);
   useEffect(() => { shows(request.uri); return () => shows(null); }, [request.uri]);
-  const instead = (next) => async () => {
-    if (await takeBack({ request })) return;
-    await next();
-    noteCancelled([...cancelled(), request.request]);
+  useEffect(() => { if (isAway) markOffline(); }, [isAway]);
+  const instead = (next) => () => {
+    cancel({ request });
+    return next();
   };
-  const cancel = html`<button class="or" onClick=${instead(() => go("Home"))}>${say("take-back")}</button>`;
+  const moveOn = html`<button class="or" onClick=${() => { leave(); go("Home"); }}>${say(sells() ? "next" : "later")}</button>`;
+  const cancelling = html`<button class="text" onClick=${instead(() => go("Home"))}>${say("take-back")}</button>`;
+  const link = tillLink(request.uri, isAway);
   const title = own.payee ? called(own) : say("get-paid");
   if (request.expires < bankNow(phone)) {
     return html`<section class="screen"><${Bar} title=${title} />
-      <div class="middle" role="status"><p class="name">${say("ended")}</p><p class="soft">${say("ended-why", { time: clock(request.expires) })}</p><${Scan} kind="or" go=${go} /></div>
-      <${Dock}>${cancel}<button class="do" onClick=${instead(async () => go("Ask", await begin(request.amount_minor, memo, whole)))}>${say("new-code")}</button></${Dock}></section>`;
+      <div class="middle" role="status"><p class="name">${say("ended")}</p><p class="soft">${say("ended-why", { time: clock(request.expires) })}</p><${Scan} kind="or" go=${go} />${cancelling}</div>
+      <${Dock}>${moveOn}<button class="do" onClick=${instead(async () => go("Ask", await begin(request.amount_minor, memo, whole)))}>${say("new-code")}</button></${Dock}></section>`;
   }
-  const poster = instead(async () => go("Poster", { request: await createRequest({ memo, standing: true, expires_s: POSTER_S }), memo }));
+  const poster = instead(async () => replace("Poster", { request: await createRequest({ memo, standing: true, expires_s: POSTER_S }), memo }));
   return html`<section class="screen">
     <${Bar} title=${title}><span class="soft small">${say("good-until", { time: clock(request.expires) })}</span></${Bar}>
     <div class="middle"><div class="bill"><div class="stub">
         ${request.amount_minor ? html`<${Sum} minor=${request.amount_minor} currency=${request.currency} />` : html`<b>${say("any-sum")}</b>`}${memo && html`<p class="who">${memo}</p>`}
         <${PaidInPart} sale=${{ request, memo, whole }} claims=${claims} go=${go} /></div>
-        <${Code} text=${tillLink(request.uri)} kind="request" /></div>
+        <${Code} text=${link} kind="request" /></div>
       <${AlertsAge} freshness=${freshness} />
       <div role="status"><p class="lead">${say("hold")}</p><p class="soft small two-lines">${platform.requestHint?.(request, phone) ?? say(isAway && !isNear ? "hold-away" : "hold-online")}</p></div>
       <div class="links">${!request.amount_minor && html`<button class="text" onClick=${poster}>${say("poster")}</button>`}
-        <${Copy} key=${request.uri} text=${tillLink(request.uri)} label=${say("copy")} /></div></div>
-    <${Dock}>${cancel}<${Scan} go=${go} /></${Dock}></section>`;
+        <${Copy} key=${request.uri} text=${link} label=${say("copy")} />${cancelling}</div></div>
+    <${Dock}>${moveOn}<${Scan} go=${go} /></${Dock}></section>`;
 }
 
 /** A code for the wall, which everybody may pay, as often as they like. Who passes by reads it in every language. */
@@ -130,6 +134,8 @@ export function Collect({ own, balance, payments, freshness, received, go, look,
     if (isCome) markTold(id);
     await look();
     if (before && !isSale) return go("Detail", { payment, again: true });
+    // A sale that was left or cancelled can still be paid, which must not pass for the open one.
+    if (isCome && payment.kind === "payment" && openSale() && isOtherSale(payment, openSale())) return go("CheckReceipt", { payment, doubt: "other-sale" });
     isCome ? received(payment) : go("Detail", { payment, isFresh: true });
     return true;
   };

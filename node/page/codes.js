@@ -3,7 +3,7 @@
 import { html, useEffect, useLayoutEffect, useMemo, useRef, useState } from "/page/vendor/preact.js";
 import { looks, shows, table } from "/page/device.js";
 import { askKey } from "/page/family.js";
-import { Dock, Gap, Icon } from "/page/parts.js";
+import { Dock, Gap, Icon, Small } from "/page/parts.js";
 import { platform } from "/page/platform.js";
 import { look as lookThroughCamera, readPicture } from "/page/scan.js";
 import encodeQR from "/page/vendor/qr.js";
@@ -85,6 +85,7 @@ export function Scanner({ read, begin, scanned, start, links, children }) {
   const [on, setOn] = useState(false);
   const [problem, setProblem] = useState("");
   const [camera, setCamera] = useState("");
+  const [torch, setTorch] = useState(null);
   const going = useRef(null);
   const stop = () => {
     going.current?.();
@@ -111,7 +112,7 @@ export function Scanner({ read, begin, scanned, start, links, children }) {
     setOn(true);
     try {
       const last = { at: Date.now() };
-      const ends = await lookThroughCamera(video.current, (text) => { last.at = Date.now(); take(text, { isSeen: true }); });
+      const ends = await lookThroughCamera(video.current, (text) => { last.at = Date.now(); take(text, { isSeen: true }); }, (set) => setTorch({ set, isOn: false }));
       // Whoever has left while the camera began leaves it dark.
       if (seen.current.done) return ends();
       const timer = setInterval(() => setCamera(Date.now() - last.at > DARK ? say("brighter") : ""), 1000);
@@ -145,7 +146,9 @@ export function Scanner({ read, begin, scanned, start, links, children }) {
     await takeAll(texts.filter((it) => it.trim()));
   };
   const file = html`<label class="button text">${say("picture")}<input type="file" accept="image/*" onChange=${picture} /></label>`;
-  return html`<div class="middle"><div class="finder" hidden=${!on}><video ref=${video} playsinline muted></video></div>
+  return html`<div class="middle"><div class="finder" hidden=${!on}><video ref=${video} playsinline muted></video>
+        ${torch && html`<${Small} icon="torch" text=${say("torch")} aria-pressed=${torch.isOn}
+          onClick=${() => torch.set(!torch.isOn).then(() => setTorch({ ...torch, isOn: !torch.isOn }), () => setTorch(null))} />`}</div>
       ${problem ? html`<${Problem} text=${problem} />` : camera && html`<p class="soft" role="status">${camera}</p>`}
       <label class="small">${say("paste")}<textarea rows="1" spellcheck="false" autocapitalize="off" onInput=${paste}></textarea></label></div>
     <div class="links">${links}${file}</div>

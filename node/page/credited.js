@@ -5,6 +5,7 @@ import { useEffect, useMemo, useState } from "/page/vendor/preact.js";
 import { ask } from "/page/device.js";
 import { billOf } from "/page/groups.js";
 import { answer } from "/page/online.js";
+import { isForOneSale } from "/page/sale.js";
 import { say } from "/page/words.js";
 
 /** Where the list is kept, and from when on the bank is asked for it the next time. */
@@ -17,8 +18,6 @@ const ASK_REQUESTS = 8000;
 const AT_ONCE = 200;
 /** So far back the list is read again when the page is opened, seconds: a payee may have refused what the bank had paid. */
 const AGAIN_S = 7 * 86_400;
-/** How the number of a request begins that is paid in parts. */
-const IN_PARTS = "707274";
 
 /** Where payments from scanned receipts are stored. Other windows add to them, so they are never cached. */
 const SCANNED = "scanned-receipts";
@@ -76,7 +75,7 @@ function merge(before, told, from) {
   const ordered = before.filter((it) => it.key);
   const withOrder = (line) => {
     const own = ordered.find((it) => isSame(it, line));
-    return own ? { ...line, key: own.key, request: own.request, counterparty: own.counterparty, isOlder: own.isOlder } : line;
+    return own ? { ...line, key: own.key, request: own.request, counterparty: own.counterparty, to: own.to, isOlder: own.isOlder } : line;
   };
   const stays = (it) => (it.key ? !told.some((line) => isSame(it, line)) : it.ref && it.time < from);
   return [...told.filter((it) => it.state).map(withOrder), ...before.filter(stays)];
@@ -111,7 +110,7 @@ function shown(all, here) {
   }
   const whole = new Map();
   for (const it of all.filter(({ ref }) => !here.has(ref))) {
-    const name = it.counterparty && !it.key && it.request?.startsWith(IN_PARTS) ? `${it.counterparty} ${it.request} ${it.state}` : it;
+    const name = it.counterparty && !it.key && isForOneSale(it) ? `${it.counterparty} ${it.request} ${it.state}` : it;
     const before = whole.get(name) ?? { ...it, amount_minor: 0, returned_minor: 0 };
     whole.set(name, { ...before, amount_minor: before.amount_minor + it.amount_minor, returned_minor: before.returned_minor + (returned.get(it.ref) ?? 0) });
   }
@@ -165,7 +164,7 @@ export function useBank({ own, balance, payments = [] }, isWaiting) {
     };
     if (isThere && !isSilent) return again(ASK_SELDOM, () => ask("/v1/account", {}), heard);
     setAccount(null);
-  }, [isThere, isSilent, list.all, balance?.left_minor, balance?.promised_unsettled_minor, balance?.received_settled_minor]);
+  }, [isThere, isSilent, list.all, balance?.left_minor, balance?.returning_minor, balance?.promised_unsettled_minor, balance?.received_settled_minor]);
   const [requests, setRequests] = useState([]);
   useEffect(() => {
     if (isThere && !isSilent) return again(ASK_REQUESTS, () => ask("/v1/account/requests", {}), (said) => setRequests(said.requests));

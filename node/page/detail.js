@@ -5,9 +5,11 @@ import { Handover, Problem } from "/page/codes.js";
 import { ask } from "/page/device.js";
 import { billOf } from "/page/groups.js";
 import { unlock } from "/page/lock.js";
+import { back } from "/page/navigation.js";
 import { atCounter } from "/page/online.js";
-import { Bar, Dock, Gap, Icon, Marks, Small, Sum, Yet } from "/page/parts.js";
-import { bankNow, called, latest, memoOf, paidVia, sureness, waitsForPayee, why } from "/page/payment.js";
+import { Bar, Dock, Gap, Icon, Marks, ReportLink, Small, Sum, Yet } from "/page/parts.js";
+import { payAgain, payeeOf } from "/page/payees.js";
+import { bankNow, called, isAccepted, latest, memoOf, paidVia, sureness, waitsForPayee, why } from "/page/payment.js";
 import { useShare } from "/page/picture.js";
 import { platform } from "/page/platform.js";
 import { payFromPurse } from "/page/purse.js";
@@ -22,7 +24,7 @@ const [SEALED, SEALED_AWAY] = [2500, 600];
 const OF_COUNTER = 32;
 
 /** `isFresh` while its payer stands at the counter, `isSigned` in the moment after paying. A code that is read `again` paid before. */
-export function Detail({ payment: before, list, own, balance, isAway, isNear, isFresh, isSigned, searchSeconds, again, shown, go }) {
+export function Detail({ payment: before, list, own, balance, isAway, isNear, isFresh, isSigned, showsProof, searchSeconds, again, shown, go }) {
   const payment = latest(list, before);
   const { id, direction, kind, currency, amount_minor: minor, returned_minor: returned } = payment;
   const { text, sure, ended, disputed, pending } = sureness(payment);
@@ -32,7 +34,7 @@ export function Detail({ payment: before, list, own, balance, isAway, isNear, is
   const [share, problem] = useShare();
   const delivery = payment.slot ? undefined : platform.delivery?.(payment, own, searchSeconds);
   useEffect(() => {
-    const timer = setTimeout(() => setSealed(false), delivery?.waitMs ?? (isAway && (payment.slot || !isNear) ? SEALED_AWAY : SEALED));
+    const timer = setTimeout(() => setSealed(false), delivery?.waitMs ?? ((isAway || showsProof) && (payment.slot || !isNear) ? SEALED_AWAY : SEALED));
     return () => clearTimeout(timer);
   }, []);
   const waits = waitsForPayee(payment);
@@ -40,18 +42,19 @@ export function Detail({ payment: before, list, own, balance, isAway, isNear, is
     ${delivery?.skip && html`<button class="or" onClick=${() => setSealed(false)}>${delivery.skip}</button>`}</${Sealed}>`;
   const time = `${day(payment.time)}, ${clock(payment.time)}`;
   const parties = `${money(minor, currency)} ${say(direction === "in" ? "from" : "to", { name: called(payment) })}`;
-  if (waits || given) {
-    const how = ended ? "show-refusal" : waits && isNear && !payment.slot ? "show-near" : direction === "out" ? "show-payee" : "show-payer";
+  const isUnseen = showsProof && isFresh && sure && !isAccepted(payment);
+  if (waits || given || isUnseen) {
+    const how = ended ? "show-refusal" : isUnseen ? "show-paid" : waits && isNear && !payment.slot ? "show-near" : direction === "out" ? "show-payee" : "show-payer";
     // The sale that this was held up for is still open.
     const sale = again && openSale();
     const done = () => {
       sale ? go("Ask", sale) : go("Home");
       putAway(id);
     };
-    const stands = waits ? html`<${Yet}><${Icon} name="wait" />${say(kind === "refund" ? "not-returned" : "not-paid")}</${Yet}>` : html`<b><${Marks} payment=${payment} /> ${ended && text}</b>`;
+    const stands = waits ? html`<${Yet}><${Icon} name="wait" />${say("sent")}</${Yet}>` : html`<b><${Marks} payment=${payment} /> ${(ended || isUnseen) && text}</b>`;
     return html`<section class="screen"><${Bar} title=${parties} />
       <div class="middle" role="status">${again && html`<p class="note problem">${say("had-before", { time: clock(payment.time) })}</p>`}
-        <${Handover} id=${id} slot=${payment.slot} state=${payment.state} text=${(waits && delivery?.fallback) || say(how)}>${stands}${ended && html`<p class="small">${why(payment)}</p>`}</${Handover}></div>
+        <${Handover} id=${id} slot=${payment.slot} state=${payment.state} text=${(waits && delivery?.fallback) || say(how, { name: called(payment) })}>${stands}${ended && html`<p class="small">${why(payment)}</p>`}</${Handover}></div>
       <${Dock}>${waits && html`<button class="or" onClick=${() => go("Collect", { isPayer: true, slot: payment.slot })}>${say("scan-answer")}</button>`}
         <button key="done" class="do" onClick=${done}>${say("done")}</button></${Dock}></section>`;
   }
@@ -69,8 +72,10 @@ export function Detail({ payment: before, list, own, balance, isAway, isNear, is
         ${(ended || (direction === "in" && !sure && !disputed && !pending)) && html`<p class="soft">${why(payment)}</p>`}
         ${returned > 0 && !ended && html`<p class="lead">${say("refund")}: ${money(returned, currency)}</p>`}</div>
       <${Problem} text=${problem} /></${Slip}>
-    <div class="links">${canReturn && html`<button class="text" onClick=${() => go("Refund", { payment })}>${say("give-back")}</button>`}${receipt}${code}</div>
+    <div class="links">${canReturn && html`<button class="text" onClick=${() => go("Refund", { payment })}>${say("give-back")}</button>`}${receipt}${code}
+      ${own && (id || payment.ref) && html`<${ReportLink} payment=${payment} go=${go} />`}</div>
     <${Dock}><${Small} icon="share" text=${say("receipt")} onClick=${() => share.receipt(payment, balance, own)} />
+      ${own && payeeOf(payment) && sure && html`<button class="or" onClick=${() => payAgain(payeeOf(payment), go)}>${say("pay-again")}</button>`}
       <button key="done" class="do" onClick=${() => go("Home")}>${say("done")}</button></${Dock}></section>`;
 }
 
@@ -109,6 +114,6 @@ export function Refund({ payment, list, account, settle, look, go }) {
     <${Slip} name=${called(latest(list, payment))} about=${say("has-paid", { sum: money(payment.amount_minor, currency), day: day(payment.time) })}>
       <label>${say("how-much", { currency: sign(currency) })}<input class="large" inputmode="decimal" value=${text} onFocus=${(it) => it.target.select()} onInput=${(it) => setText(it.target.value)} /></label>
       <p class="soft small">${before > 0 ? `${say("refund")}: ${money(before, currency)}` : say("refund-part")}</p><${Problem} text=${wrong || problem} /></${Slip}>
-    <${Dock}><button class="or" onClick=${() => go("Detail", { payment })}>${say("not-now")}</button>
+    <${Dock}><button class="or" onClick=${back}>${say("not-now")}</button>
       ${wrong ? html`<${Gap} />` : html`<button class="do sign" disabled=${isBusy} onClick=${give}>${say("refund-do", { sum: money(minor, currency) })}</button>`}</${Dock}></section>`;
 }

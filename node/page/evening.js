@@ -3,6 +3,7 @@
 import { html, useState } from "/page/vendor/preact.js";
 import { ShopLink } from "/page/account.js";
 import { Problem } from "/page/codes.js";
+import { back } from "/page/navigation.js";
 import { Dock, Icon, Small, Sum } from "/page/parts.js";
 import { bankNow, dayOf, ownTill, takings } from "/page/payment.js";
 import { useShare } from "/page/picture.js";
@@ -54,6 +55,6 @@ export function Evening({ own, claims, list, balance, account, go }) {
       ${notes.map((text) => html`<p class="soft small">${text}</p>`)}<${Problem} text=${problem || refusal?.message} />
       <div class="links"><button class="text" onClick=${() => go("History")}>${say("history")}</button>
         ${account && html`<${ShopLink} own=${own} fail=${setRefusal} />`}</div></div>
-    <${Dock}><${Small} icon="back" text=${say("back")} onClick=${() => go("Home")} />
+    <${Dock}><${Small} icon="back" text=${say("back")} onClick=${back} />
       <button class="do" onClick=${() => share.card("hundi-day", card)}><${Icon} name="share" />${say("share-day")}</button></${Dock}></section>`;
 }

@@ -1,6 +1,7 @@
 // All payments, however many.
 
-import { html, useEffect, useMemo, useRef, useState } from "/page/vendor/preact.js";
+import { html, useEffect, useMemo, useRef } from "/page/vendor/preact.js";
+import { back, useKept } from "/page/navigation.js";
 import { Bar, Dock, Row, Small } from "/page/parts.js";
 import { called, dayOf, memoOf, sureness, takings } from "/page/payment.js";
 import { day, decimals, money, say } from "/page/words.js";
@@ -44,8 +45,8 @@ const findable = (payment) =>
 
 /** Everything, newest first, a heading for each day with what came in. */
 export function History({ own, list: all, go }) {
-  const [wanted, setWanted] = useState("");
-  const [most, setMost] = useState(ROWS);
+  const [wanted, setWanted] = useKept("wanted", "");
+  const [most, setMost] = useKept("most", ROWS);
   const found = useMemo(() => (wanted.trim() ? all.filter((it) => findable(it).includes(wanted.trim().toLowerCase().normalize())) : all), [all, wanted]);
   const last = useRef(null);
   useEffect(() => {
@@ -60,6 +61,6 @@ export function History({ own, list: all, go }) {
     <${Bar} title=${say("history")}>${own && html`<button class="text" onClick=${() => go("Account")}>${say("account")}</button>`}</${Bar}>
     <div class="list">${list}<div ref=${last}></div></div>
     ${found.length === 0 && html`<div class="middle"><p class="soft">${say(all.length ? "not-found" : "nothing-yet")}</p></div>`}
-    <${Dock}><${Small} icon="back" text=${say("back")} onClick=${() => go("Home")} />
+    <${Dock}><${Small} icon="back" text=${say("back")} onClick=${back} />
       <input type="search" aria-label=${say("search")} placeholder=${say("search")} value=${wanted} onInput=${(it) => setWanted(it.target.value)} /></${Dock}></section>`;
 }

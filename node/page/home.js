@@ -3,49 +3,38 @@
 import { html, useEffect, useMemo, useState } from "/page/vendor/preact.js";
 import { Received, Toast } from "/page/arrived.js";
 import { Problem } from "/page/codes.js";
-import { brought, table } from "/page/device.js";
+import { brought } from "/page/device.js";
 import { Keys, typed, useKeyboard } from "/page/keypad.js";
 import { toNext } from "/page/languages.js";
+import { back } from "/page/navigation.js";
 import { Dock, Icon, Row, Seal, Small, Sum } from "/page/parts.js";
+import { RecentPayees, recentPayees } from "/page/payees.js";
 import { bankNow, dayOf, ownTill, takings } from "/page/payment.js";
 import { platform } from "/page/platform.js";
 import { spendable } from "/page/purse.js";
 import { externalFeature } from "/page/rails.js";
+import { sells as isSeller } from "/page/role.js";
 import { begin } from "/page/sale.js";
-import { Shortcuts } from "/page/shortcuts.js";
+import { EVERYDAY, Shortcuts } from "/page/shortcuts.js";
 import { cards } from "/page/waiting.js";
 import { language, money, readSum, say, switchLanguage, typing, weekday } from "/page/words.js";
 
-const FIRST = "first-screen";
-/** So many payments tell what somebody mostly does, and so many are on a customer's first screen. */
-const [TELLING, SHOWN] = [9, 8];
+/** So many payments and recent payees are on a customer's first screen. */
+const [SHOWN, RECENT] = [8, 4];
 
-/** What its owner has chosen, if anything: the first screen `types` or `scans`. On a table the frame's name says it. */
-const chosen = () => localStorage.getItem(FIRST) ?? (table && window.name);
-
-function isShop(all) {
-  const last = all.filter((it) => it.kind === "payment").slice(0, TELLING);
-  return chosen() ? chosen() === "types" : last.filter((it) => it.direction === "out" || it.hold).length <= last.length / 2;
-}
-
-/** Whoever chooses nothing gets what the last payments ask for. */
-export function FirstScreen() {
-  const choice = (kind) => html`<label class="tick"><input type="radio" name="first" defaultChecked=${chosen() === kind}
-    onChange=${() => localStorage.setItem(FIRST, kind)} />${say(`first-${kind}`)}</label>`;
-  return html`<fieldset><legend>${say("first")}</legend>${["scans", "types"].map(choice)}</fieldset>`;
-}
-
-/** The one number: all that its owner has while the bank answers, else what can be paid now. */
-function Purse({ own, balance, account, isAway, isNear, go }) {
+/** The one number: all that its owner has, as the bank last told it. Without that, what can be paid now. */
+function Purse({ own, balance, account, lastBalance, isAway, isNear, go }) {
   const { currency, expiry, can_pay_in_parts_minor: now } = balance;
   const open = (...parts) => html`<button class="purse" onClick=${() => go(own?.digits ? "Digits" : "Limit")}>${parts.flatMap((it) => [it, " "])}</button>`;
   const line = (text) => html`<span>${text}</span>`;
   if (own?.digits) return open(line(say("your-bank")), html`<${Sum} text=${own.digits} />`);
   if (own?.frozen || balance.barred) return open(html`<b class="name">${say("stopped")}</b>`, line(say("stopped-yours")));
   const day = expiry && weekday(expiry);
+  const offline = day ? say("of-it", { sum: money(now, currency), day }) : say("none-offline");
+  if (!account && lastBalance) return open(line(say(!isAway ? "last-known" : isNear ? "near-last-known" : "away-last-known")), html`<${Sum} minor=${lastBalance} currency=${currency} />`, line(offline));
   if (!account) return open(line(say(!isAway ? "can-pay" : isNear ? "near-can-pay" : "away-can-pay")), html`<${Sum} minor=${now} currency=${currency} />`, line(say(day ? (now < balance.left_minor ? "until-at-once" : "until") : "no-limit", { day, left: money(balance.left_minor, currency) })));
   const all = spendable(account, balance);
-  return open(line(say("you-have")), html`<${Sum} minor=${all} currency=${currency} />`, line(day ? say("of-it", { sum: money(now, currency), day }) : all > 0 && say("none-offline")));
+  return open(line(say("you-have")), html`<${Sum} minor=${all} currency=${currency} />`, line((day || all > 0) && offline));
 }
 
 /** What a new customer reads where others have their payments. */
@@ -53,7 +42,7 @@ const Ways = ({ isEmpty }) => html`<div class="steps"><h2>${say(isEmpty ? "ways"
   ${(isEmpty ? [["code", "way-paid"], ["cash", "way-cash"]] : [["scan", "way-pay"]]).map(([icon, text]) => html`<p><${Icon} name=${icon} />${say(text)}</p>`)}</div>`;
 
 export function Home(all) {
-  const { own, balance, account, list, arrived, seen, isAway, isNear, keypad, visit, kept, go } = all;
+  const { own, balance, account, list, arrived, seen, isAway, isNear, keypad, kept, go } = all;
   const [text, setText] = useState(kept?.text ?? "");
   const [memo, setMemo] = useState(kept?.memo ?? "");
   const [problem, setProblem] = useState("");
@@ -65,9 +54,9 @@ export function Home(all) {
     // A paper for another phone, or the same one once more.
     own?.frozen ? go("Again", { invitation }) : setProblem(say("joined-before"));
   }, [own?.frozen]);
-  // It does not change under somebody's hands.
-  const sells = useMemo(() => isShop(list), [visit]);
+  const sells = isSeller();
   const types = sells || keypad;
+  useEffect(() => { if (!types) setText(""); }, [types]);
   const press = (key) => {
     if (arrived && !text) seen();
     if (!types) go("Home", { keypad: true });
@@ -92,21 +81,23 @@ export function Home(all) {
     await switchLanguage();
     go("Home", { keypad, kept: { text, memo } });
   };
+  const link = (screen, word) => html`<button class="text" onClick=${() => go(screen)}>${say(word)}</button>`;
   const cover = html`<header class="cover">
-    <div class="bar">${!sells && keypad && html`<${Small} kind="" icon="back" text=${say("back")} onClick=${() => go("Home")} />`}
-      <h1>${name}</h1><button class="text" ...${toNext(language)} onClick=${speakNext} /></div>
+    <div class="bar">${!sells && keypad && html`<${Small} kind="" icon="back" text=${say("back")} onClick=${back} />`}
+      <h1>${name}</h1>${sells && link("Limit", "more")}<button class="text" ...${toNext(language)} onClick=${speakNext} /></div>
     <div class="holds"><${Purse} ...${all} />${evening || (!types && html`<${Seal} name=${name} kind="sewn" />`)}</div></header>`;
   const isTold = arrived && !text;
   const told = isTold && html`<${Received} ...${all} name=${name}>${evening}</${Received}>`;
   const waits = cards({ ...all, isTill: types });
   const status = platform.Status && html`<${platform.Status} ...${all} />`;
-  const history = html`<button class="text" onClick=${() => go("History")}>${say("history")}</button>`;
-  const groups = own && html`<button class="text aside" onClick=${() => go("Groups")}>${say("groups")}</button>`;
-  const pay = (kind) => html`<button class=${kind} onClick=${() => go("Pay")}><${Icon} name="scan" />${say("pay")}</button>`;
+  const history = link("History", "history");
+  const pay = (kind) => html`<button class=${kind} onClick=${() => go("Pay", { typed: types && { sum: text, memo } })}><${Icon} name="scan" />${say("pay")}</button>`;
   const getPaid = (kind, then) => html`<button class=${kind} onClick=${then}><${Icon} name="code" />${say("get-paid")}</button>`;
+  // Whatever comes and goes is below the buttons, so that none changes its place.
   if (!types) {
-    return html`<section class="screen home">${told || cover}${status}
-      <div class="body"><${Problem} text=${problem} />${waits}${own && html`<${Shortcuts} go=${go} />`}
+    return html`<section class="screen home payer"><${Toast} arrived=${!arrived?.stays && arrived} />${cover}
+      <div class="body">${own && html`<${Shortcuts} screens=${EVERYDAY} go=${go} />`}</div>${status}
+      <div class="body"><${Problem} text=${problem} />${waits}<${RecentPayees} payees=${own ? recentPayees(list, RECENT) : []} go=${go} />
         ${isAway && html`<p class="away"><${Icon} name=${isNear ? "box" : "off"} />${say(`${isNear ? "near" : "away"}${balance.can_pay_in_parts_minor > 0 ? "" : "-empty"}`)}</p>`}
         ${list.length === 0 && !isAway && html`<${Ways} isEmpty=${(account ? spendable(account, balance) : balance.left_minor) === 0} />`}
         <div><div class="head"><h2>${list.length > 0 && say("last")}<span class="unseen">${list.length === 0 && say("last")}</span></h2>${history}</div>
@@ -119,16 +110,17 @@ export function Home(all) {
   };
   // There is room for one card above the keypad.
   const more = waits.length > 1 && html`<button class="text" onClick=${() => go("Waiting")}><b>${say("more-waiting", { count: waits.length - 1 })}</b></button>`;
-  const latest = list[0] && waits.length === 0 ? html`<${Row} payment=${list[0]} go=${go} isDated />` : more || groups || html`<span />`;
+  const latest = more || (list[0] ? html`<${Row} payment=${list[0]} go=${go} isDated />` : own ? link("Groups", "groups") : html`<span />`);
   // A new wallet opens on the keypad, and its owner may need to add money first.
-  const entryPoints = waits.length === 0 && !list.some((it) => it.kind === "payment") && externalFeature?.entryPoints(go);
+  const entryPoints = !list.some((it) => it.kind === "payment") && externalFeature?.entryPoints(go);
+  const main = isTold && arrived.stays ? html`<button class="do" onClick=${next}>${say(sells ? "next" : "done")}</button>` : getPaid("do", show);
   // Whatever comes and goes above, no key moves under a finger.
   return html`<section class="screen till">${!isTold && html`<${Toast} arrived=${arrived} />`}
-    <div class="above">${told || html`${cover}${status}
-      <div class="body">${waits[0]}${entryPoints}<div class="head">${latest}${history}</div></div>
+    <div class="above">${told || html`${cover}
+      <div class="body"><div class="head">${latest}${history}</div>${waits[0] || entryPoints}</div>${status}
       <div class="middle ${text || memo || problem ? "" : "unused"}"><${Sum} as="h1" text=${typing(text, currency)} aria-live="polite" />
         <input class="plain" aria-label=${say("what-for")} placeholder=${say("what-for")} maxlength="60" value=${memo} onInput=${(it) => setMemo(it.target.value)} />
         <${Problem} text=${problem} /></div>`}</div>
     <${Keys} press=${press} />
-    <${Dock}>${pay("or")}${isTold && arrived.stays ? html`<button class="do" onClick=${next}>${say(sells ? "next" : "done")}</button>` : getPaid("do", show)}</${Dock}></section>`;
+    <${Dock}>${sells ? [pay("or"), main] : [main, pay("or")]}</${Dock}></section>`;
 }

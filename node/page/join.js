@@ -3,10 +3,11 @@
 import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { ask, brought, openHere, stay } from "/page/device.js";
 import { Copy, Problem, Scanner, orderIn } from "/page/codes.js";
-import { FirstScreen } from "/page/home.js";
 import { toNext } from "/page/languages.js";
+import { go } from "/page/navigation.js";
 import { Bar, Dock, Seal, Sum } from "/page/parts.js";
 import { platform } from "/page/platform.js";
+import { RoleChoice, setRole } from "/page/role.js";
 import { language, say, switchLanguage } from "/page/words.js";
 
 /** The enrolment can arrive through the mesh before the join response, which brings the digits. */
@@ -33,6 +34,7 @@ export function Join({ own, invitation, isPrivate, look, redraw }) {
   const [bank, setBank] = useState("");
   const [problem, setProblem] = useState("");
   const [busy, setBusy] = useState(false);
+  const [wantsLock, setWantsLock] = useState(false);
   useEffect(() => {
     const meet = () => ask("/v1/bank").then(({ name }) => { setBank(name); setProblem(""); }, () => setProblem(say("join-offline")));
     if (!bank) meet();
@@ -47,6 +49,7 @@ export function Join({ own, invitation, isPrivate, look, redraw }) {
       isJoining = true;
       await ask("/v1/join", { invitation: secret });
       delete brought.invitation;
+      if (wantsLock) go("Lock");
       await look();
     } catch (refused) {
       isJoining = false;
@@ -72,13 +75,15 @@ export function Join({ own, invitation, isPrivate, look, redraw }) {
   // An iPhone keeps a tab's wallet apart from that of its icon, and deletes it after a week without a visit.
   const unsafe = navigator.standalone === false ? "tab" : isPrivate && "private";
   if (secret) {
+    const joinAs = (sells) => html`<button class="do" disabled=${busy} onClick=${() => { setRole(sells); join(); }}>${say(sells ? "join-sell" : "join-pay")}</button>`;
     const link = `${location.origin}/#join=${secret}`;
     return html`<section class="screen home"><div class="cover">${top}
         <div class="hello">${!unsafe && html`<${Seal} name=${bank} kind="sewn" />`}<p class="name">${bank && say("invited", { bank })}</p>${!unsafe && html`<p>${say("invited-why")}</p>`}</div></div>
       <div class="body">${platform.Invitation && !busy && html`<${platform.Invitation} link=${link} />`}${unsafe
         ? html`<div class="note problem" role="alert"><b>${say(`join-${unsafe}`)}</b><p>${say(`join-${unsafe}-why`)}</p><${Copy} text=${link} label=${say("copy-invitation")} /></div>`
-        : html`<${FirstScreen} />`}${trouble}</div>
-      <${Dock}><button class=${unsafe ? "or" : "do"} disabled=${busy} onClick=${join}>${say(unsafe ? "join-anyway" : "join")}</button></${Dock}></section>`;
+        : html`<label class="tick"><input type="checkbox" checked=${wantsLock} onChange=${() => setWantsLock(!wantsLock)} />${say("join-lock")}</label>`}
+        ${trouble}${unsafe ? html`<${RoleChoice} />` : html`<p class="lead">${say("first")}</p>`}</div>
+      <${Dock}>${unsafe ? html`<button class="or" disabled=${busy} onClick=${join}>${say("join-anyway")}</button>` : [true, false].map(joinAs)}</${Dock}></section>`;
   }
   const order = orderIn(brought.request ?? "");
   const counter = brought.request && !platform.isMeshNode && html`<a class="do" href=${order ? `/checkout/${order[2]}` : `/counter#/pay/${encodeURIComponent(brought.request)}`}>${say("at-counter")}</a>`;

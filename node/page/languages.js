@@ -1,6 +1,6 @@
 // The languages of all pages and papers. A new one is a line here, and a file in each folder `words` of wallet and counter.
 
-/** What each calls itself, and how it writes sums and days. Rupees are grouped as in India in all of them. */
+/** What each calls itself, and how it writes days until the customer's country is known. */
 export const LANGUAGES = {
   en: { name: "English", locale: "en-IN" },
   hi: { name: "हिन्दी", locale: "hi-IN-u-nu-latn" },

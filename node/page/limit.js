@@ -4,13 +4,13 @@ import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
 import { ask } from "/page/device.js";
 import { offlineFeature } from "/page/family.js";
-import { FirstScreen } from "/page/home.js";
 import { isLocked } from "/page/lock.js";
 import { isNotified } from "/page/notify.js";
 import { Back, Bar, Dock, Icon, Sum } from "/page/parts.js";
 import { ResetClock } from "/page/pay.js";
 import { platform } from "/page/platform.js";
 import { spendable } from "/page/purse.js";
+import { RoleChoice } from "/page/role.js";
 import { Shortcuts } from "/page/shortcuts.js";
 import { whyLimit } from "/page/why.js";
 import { day, duration, money, readSum, say, sign } from "/page/words.js";
@@ -55,6 +55,6 @@ export function Limit({ own, balance, account, payments, go, look }) {
         ${leads("Village", say("box"), own.boxes.length > 0 && say("box-in-reach"))}
         ${!platform.isLoopback && leads("Notify", say("notify"), say(isNotified() ? "on" : "off"))}
         ${platform.Menu && html`<${platform.Menu} leads=${leads} />`}</div>`}
-      <${FirstScreen} /></div>
+      <${RoleChoice} /></div>
     <${Dock}><${Back} go=${go} /></${Dock}></section>`;
 }

@@ -5,6 +5,7 @@ import { html, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
 import { family } from "/page/family.js";
 import { lazyScreen, loadFeature } from "/page/lazy.js";
+import { back } from "/page/navigation.js";
 import { Back, Bar, Dock } from "/page/parts.js";
 import { platform } from "/page/platform.js";
 import { money, readSum, say, sign } from "/page/words.js";
@@ -63,9 +64,9 @@ function OwnLock({ balance, own, go }) {
   const { currency } = balance;
   const [text, setText] = useState("");
   const [problem, setProblem] = useState("");
-  const change = (how) => () => how().then(() => go("Limit"), (refused) => setProblem(refused.message));
+  const change = (how) => () => how().then(back, (refused) => setProblem(refused.message));
   const set = change(async () => {
-    const above = readSum(text, currency);
+    const above = readSum(text || "0", currency);
     const anew = () => make(balance.name ?? own.bank);
     const id = await (platform.lock ? platform.lock.verify("set") : kept() ? unlock().then(() => kept().id, anew) : anew());
     await (platform.storage ?? localStorage).setItem(KEPT, JSON.stringify({ above, id }));
@@ -74,7 +75,7 @@ function OwnLock({ balance, own, go }) {
   const remove = change(() => (platform.lock?.verify("remove") ?? unlock()).then(() => localStorage.removeItem(KEPT)));
   return html`<section class="screen"><${Bar} title=${say("lock")} />
     <div class="body grows"><p class="lead">${kept() ? say("lock-on", { sum: money(kept().above, currency) }) : say("lock-why")}</p>
-      <label>${say("lock-above", { currency: sign(currency) })}<input class="large" inputmode="decimal" value=${text} onInput=${(it) => setText(it.target.value)} /></label>
+      <label>${say("lock-above", { currency: sign(currency) })}<input class="large" inputmode="decimal" placeholder="0" value=${text} onInput=${(it) => setText(it.target.value)} /></label>
       <p class="soft small">${say("lock-what")}</p><${Problem} text=${problem} />
       ${kept() && html`<div class="links"><button class="text" onClick=${remove}>${say("lock-off")}</button></div>`}</div>
     <${Dock}><${Back} go=${go} to="Limit" /><button class="do" onClick=${set}>${say("lock-do")}</button></${Dock}></section>`;

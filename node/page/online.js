@@ -9,7 +9,7 @@ import { sendOnce } from "/page/once.js";
 import { Back, Bar, Dock, Sum, Yet } from "/page/parts.js";
 import { bankNow, called, memoOf } from "/page/payment.js";
 import { payFromPurse } from "/page/purse.js";
-import { ReceiptLink, readsReceipts } from "/page/receipts.js";
+import { ReceiptLink, ShowReceipt, readsReceipts } from "/page/receipts.js";
 import { Paid, Sealed, Slip } from "/page/slip.js";
 import { clock, day, has, say } from "/page/words.js";
 
@@ -43,12 +43,12 @@ export function useAccount(isWanted) {
 export const isOfBank = ({ devices }, author) => devices.some((it) => it.is_this && it.author.split("-")[0] === author.split("-")[0]);
 
 /** What is to be paid, as the list of payments has it. A sale has one key for good; a code on the wall one for each purchase. */
-export function draft({ request, payee, name, memo, currency }, uri, minor, { account }, isPoster, place) {
+export function draft({ request, payee, name, memo, note, currency }, uri, minor, { account }, isPoster, place) {
   const time = Math.floor(bankNow());
   return {
     key: isPoster ? `${request}-${Date.now()}` : request,
-    order: { from: account, to: uri, amount_minor: minor, place },
-    request, counterparty: payee, name, memo, currency, time, isOlder: uri !== payee && !readsReceipts(uri),
+    order: { from: account, to: uri, amount_minor: minor, memo: note, place },
+    request, counterparty: payee, name, memo: note ?? memo, currency, time, isOlder: uri !== payee && !readsReceipts(uri),
     amount_minor: minor, returned_minor: 0, direction: "out", kind: "payment", state: "signed",
   };
 }
@@ -102,7 +102,7 @@ async function send(payment) {
 }
 
 /** Sends one such payment, for the first time or once more. */
-export function Online({ payment, credits, own, balance, go, settle, answered }) {
+export function Online({ payment, credits, own, balance, showsProof, go, settle, answered }) {
   const [{ isBusy, wrong, problem, isBarred, canWait, ...state }, setState] = useState({ isBusy: true });
   const paid = state.paid ?? among(credits, payment);
   const { target } = payment;
@@ -121,6 +121,7 @@ export function Online({ payment, credits, own, balance, go, settle, answered })
   // A share is not paid before all are, and what the bank reviews not before it says so.
   const isHeld = paid?.hold || (paid?.review && paid.review !== "released");
   useEffect(() => { if (isHeld) go("Detail", { payment: paid, isFresh: true }); }, [Boolean(paid)]);
+  if (paid && !isHeld && showsProof) return html`<${ShowReceipt} payment=${paid} own=${own} showsProof go=${go} />`;
   if (paid && !isHeld) return html`<${Paid} payment=${paid} own=${own} balance=${balance} more=${say(payment.isOlder ? "paid-older" : "paid-online")} go=${go}><${ReceiptLink} payment=${paid} own=${own} go=${go} /></${Paid}>`;
   if (isBusy || paid) return html`<${Sealed} payment=${payment} mine=${balance.name} />`;
   if (isForFamily(state)) {

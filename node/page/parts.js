@@ -1,6 +1,7 @@
 // What many screens have.
 
 import { html } from "/page/vendor/preact.js";
+import { back } from "/page/navigation.js";
 import { called, memoOf, paidVia, sureness } from "/page/payment.js";
 import { clock, money, say, shortDay } from "/page/words.js";
 
@@ -25,6 +26,10 @@ const ICONS = {
   statements: "M4 20h16M7 16v-5M12 16V5M17 16V9",
   list: "M9 6h11M9 12h11M9 18h11M4 6h.01M4 12h.01M4 18h.01",
   warning: "M12 3l10 18H2zM12 10v4.500M12 17.800v.1",
+  torch: "M7 3h10v4l-3 4v10h-4V11L7 7zM7 7h10M12 14v2",
+  more: "M5 11a1 1 0 1 0 .01 0M12 11a1 1 0 1 0 .01 0M19 11a1 1 0 1 0 .01 0",
+  number: "M10 4L8 20M16 4l-2 16M4 9h16M4 15h16",
+  payees: "M12 4a4 4 0 1 0 .01 0M4 21a8 6 0 0 1 16 0",
   lock: "M5 11h14v10H5zM8 11V7a4 4 0 0 1 8 0v4",
 };
 
@@ -64,7 +69,10 @@ export const Dock = ({ children }) => html`<div class="dock">${children}</div>`;
 /** The place of a button that may come: none appears under a finger that aims at another. */
 export const Gap = () => html`<span class="do gap" />`;
 
-export const Back = ({ go, to = "Home", text = say("back"), kind = "or" }) => html`<button class=${kind} onClick=${() => go(to)}>${text}</button>`;
+/** Goes back one screen or, with another `text`, to the screen `to`. */
+export const Back = ({ go, to = "Home", text, kind = "or" }) => html`<button class=${kind} onClick=${() => (text ? go(to) : back())}>${text ?? say("back")}</button>`;
+
+export const ReportLink = ({ payment, go }) => html`<button class="text" onClick=${() => go("Report", { payment })}>${say("report")}</button>`;
 
 /** What is not done yet, or has come to nothing. */
 export const Yet = ({ children }) => html`<p class="yet">${children}</p>`;

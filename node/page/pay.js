@@ -7,49 +7,54 @@ import { ask } from "/page/device.js";
 import { family, familyFeature, offlineFeature } from "/page/family.js";
 import { billOf, isInvitation } from "/page/groups.js";
 import { isLocked, unlock } from "/page/lock.js";
+import { go, replace } from "/page/navigation.js";
 import { draft, draftAsked, isOfBank, unanswered, useAccount } from "/page/online.js";
 import { Back, Bar, Dock, Gap, Icon, Sum } from "/page/parts.js";
+import { rememberWallCode } from "/page/payees.js";
 import { bankNow, called, sureness, waitsForPayee } from "/page/payment.js";
-import { isFull, keep, ownName, people, renewLink } from "/page/people.js";
+import { isFull, keep, ownName, renewLink } from "/page/people.js";
 import { platform } from "/page/platform.js";
 import { spendable } from "/page/purse.js";
-import { isForeignCode } from "/page/rails.js";
+import { foreignCodeIn, isUpiId } from "/page/rails.js";
 import { isReceipt, readsReceipts } from "/page/receipts.js";
 import { Slip } from "/page/slip.js";
 import { isShort, takeScanned } from "/page/taken.js";
 import { isBox, learn } from "/page/village.js";
 import { where } from "/page/where.js";
-import { clock, date, money, readSum, say, sign } from "/page/words.js";
+import { clock, date, money, readSum, say, sign, typing } from "/page/words.js";
 
 const isLogin = (text) => /^\s*HUNDI-LOGIN:/.test(text);
 
 /** Whether a text holds an alias, or is a phone or account number. A long code beside a mention takes precedence. */
-const isAliasOrNumber = (text) => /(^|\W)[@＠]|pay=%40|^(tel:)?([^\p{L}\p{Nd}]*\p{Nd}){10}\P{L}*$/u.test(text) && !/[\w-]{40}|hundi\*|join=/i.test(text);
+const isAliasOrNumber = (text) => /(^|\W)[@＠]|pay=%40|^(tel:)?([^\p{L}\p{Nd}]*\p{Nd}){8}\P{L}*$/u.test(text) && !/[\w-]{40}|hundi\*|join=/i.test(text);
 
 /** Finds a payee's request. What was `scanned` has come as a link, or from a table. */
-export function Pay({ own, balance, go, scanned }) {
+export function Pay({ own, balance, scanned, typed }) {
+  // Back returns to the scanner from what it has found, but not to a link, which would be read again.
+  const next = scanned ? replace : go;
   const read = async (text, all, isSeen) => {
     // Whoever has sent a link, a text or a picture is not let in by it.
     if (isLogin(text) && !(isSeen && own)) throw new Error(say("laptop-link"));
     if (text.startsWith("WIFI:")) throw new Error(say("box-wifi-code"));
     if (isVoucher(text)) return takeScanned(text, { own, balance, go });
     const invitation = text.match(/#join=([a-z2-7]{26})\b/i)?.[1];
-    if (isForeignCode(text)) go("ForeignCode", { code: text.trim() });
-    else if (own && orderIn(text)) go("Order", { text });
-    else if (own && isAliasOrNumber(text)) go("PayTo", { who: text });
-    else if (own && isShort(text)) go("ShortCode", { typed: text.trim() });
-    else if (own?.frozen && invitation && !platform.isLoopback) go("Again", { invitation });
-    else if (isLogin(text)) go("Laptop", { code: text.trim() });
-    else if (isPayment(text) || isReceipt(text)) go("Collect", { scanned: all, isPayer: true });
-    else if (own && isInvitation(text)) go("Groups", { invitation: text });
-    else if (own && isBox(text)) go("Village", { scanned: text });
-    else go("Confirm", { uri: text, asked: await ask("/v1/requests/read", { uri: text }) });
+    // A UPI ID that is still being typed looks complete.
+    if (isUpiId(text) && own) next("PayTo", { who: text, typed });
+    else if (foreignCodeIn(text)) next("ForeignCode", { code: foreignCodeIn(text), values: typed?.sum && { amount: typed.sum } });
+    else if (own && orderIn(text)) replace("Order", { text });
+    else if (own && isAliasOrNumber(text)) next("PayTo", { who: text, typed });
+    else if (own && isShort(text)) replace("ShortCode", { typed: text.trim() });
+    else if (own?.frozen && invitation && !platform.isLoopback) replace("Again", { invitation });
+    else if (isLogin(text)) replace("Laptop", { code: text.trim() });
+    else if (isPayment(text) || isReceipt(text)) replace("Collect", { scanned: all, isPayer: true });
+    else if (own && isInvitation(text)) replace("Groups", { invitation: text, start: { page: "Enter" } });
+    else if (own && isBox(text)) replace("Village", { scanned: text });
+    else next("Confirm", { uri: text, typed, asked: await ask("/v1/requests/read", { uri: text }) });
     return true;
   };
-  const typed = own && html`<button class="text" onClick=${() => go("PayTo")}>${say("pay-typed")}</button>`;
-  const kept = people().length > 0 && html`<button class="text" onClick=${() => go("People")}>${say("people")}</button>`;
-  return html`<section class="screen"><${Bar} title=${say("pay")} />
-    <${Scanner} read=${read} begin=${say("scan")} scanned=${scanned} links=${[typed, kept]} start><${Back} go=${go} /></${Scanner}></section>`;
+  const link = (screen, word) => own && html`<button class="text" onClick=${() => go(screen, { typed })}>${say(word)}</button>`;
+  return html`<section class="screen"><${Bar} title=${say("pay")}>${typed?.sum && html`<b>${typing(typed.sum, balance.currency)}</b>`}</${Bar}>
+    <${Scanner} read=${read} begin=${say("scan")} scanned=${scanned} links=${[link("PayTo", "number"), link("People", "payees")]} start><${Back} go=${go} /></${Scanner}></section>`;
 }
 
 /** The one button that lets money out. Above its owner's sum the phone's lock is asked first. */
@@ -64,7 +69,6 @@ export function Sign({ minor, text, pay, failed }) {
 }
 
 export const Have = ({ account, balance }) => account && html`<span class="soft small">${say("have", { sum: money(spendable(account, balance), balance.currency) })}</span>`;
-const Place = () => html`<p class="place">${say("place")}</p>`;
 
 /** Drops the clock correction. A browser cannot always tell that its clock was set, and offline it cannot ask the bank. */
 export const ResetClock = ({ own, look }) => Boolean(own?.can_reset_clock) &&
@@ -80,7 +84,7 @@ export function Asked({ request, account, balance, go }) {
   return html`<section class="screen"><${Bar} title=${say("pay-it")}><${Have} account=${account} balance=${balance} /></${Bar}>
     <${Slip} name=${name} checked=${say("name-checked")}><${Sum} minor=${minor} currency=${currency} /><p>${memo}</p>
       ${hold && html`<p class="soft small">${say("held", { day: date(request.expires) })}</p>`}
-      <${Problem} text=${problem || hint} />${!hint && html`<${Place} />`}</${Slip}>
+      <${Problem} text=${problem || hint} /></${Slip}>
     <${Dock}><${Back} go=${go} text=${say("not-now")} />
       ${hint ? html`<${Gap} />` : html`<${Sign} minor=${minor} text=${say("pay-sum", { sum: money(minor, currency) })} pay=${() => go("Online", { payment: draftAsked({ ...request, memo }) })} failed=${setProblem} />`}</${Dock}></section>`;
 }
@@ -102,9 +106,27 @@ function whyNot({ own, balance, asked, minor, most, account }) {
   return say(asked.amount_minor ? "too-much" : "too-much-at-once", sum(most));
 }
 
-export function Confirm({ own, uri, asked, balance, payments, credits, account: known, go, look }) {
+/** The device's choice of a route, with the `minor` that it is for. It lags behind the query by a moment. */
+function useRouteChoice(query, balance) {
+  const [choice, setChoice] = useState({ minor: 0, route: "none", isPending: true });
+  useEffect(() => {
+    let [isCurrent, timer] = [true, 0];
+    const choose = () => ask("/v1/requests/route", query).then((it) => isCurrent && setChoice({ ...it, minor: query.amount_minor, hasAccount: Boolean(query.account) }),
+      () => { timer = isCurrent && setTimeout(choose, 1000); });
+    choose();
+    return () => {
+      isCurrent = false;
+      clearTimeout(timer);
+    };
+  }, [JSON.stringify(query), balance.can_pay_now_minor, balance.can_pay_in_parts_minor]);
+  return choice;
+}
+
+export function Confirm({ own, uri, asked, typed, balance, payments, credits, account: known, go: goOn, look }) {
   const { currency } = asked;
-  const [sum, setSum] = useState("");
+  const [sum, setSum] = useState((!asked.amount_minor && typed?.sum) || "");
+  const [note, setNote] = useState(typed?.memo ?? "");
+  const [wantsAccount, setWantsAccount] = useState(false);
   const [problem, setProblem] = useState("");
   const [another, setAnother] = useState(false);
   const [keeps, setKeeps] = useState(false);
@@ -114,24 +136,27 @@ export function Confirm({ own, uri, asked, balance, payments, credits, account: 
   useEffect(() => { if (isPoster && !isOver) renewLink(asked, uri, now); }, []);
   const online = credits.find((it) => it.direction === "out" && it.request === asked.request);
   const paid = !isPoster && (payments.find((it) => it.id === asked.paid || (it.slot && it.request === asked.request && it.counterparty === asked.payee)) ?? online);
-  let [minor, wrong] = [asked.amount_minor ?? 0, ""];
+  let [entered, wrong] = [asked.amount_minor ?? 0, ""];
   try {
-    if (sum.trim()) minor = readSum(sum, currency);
+    if (sum.trim()) entered = readSum(sum, currency);
   } catch (refused) {
     wrong = refused.message;
   }
-  const once = balance.can_pay_now_minor;
-  const most = asked.takes_parts ? balance.can_pay_in_parts_minor : once;
-  // More than one promise can be is paid by the account while the bank answers, else in parts.
-  // An older wallet cannot verify the bank's receipt offline, so it is paid in parts whenever the limit allows.
-  // A minor pays online whenever possible, because only the bank can check all of the guardian's rules.
   const isMinor = family().lock_required;
-  const forbidden = isMinor && (offlineFeature?.minorRefusal({ payee: asked.payee, minor, now }) ?? say("minor-needs-network"));
-  const isAbove = minor > (isMinor ? (!forbidden && offlineFeature.needsReserve(minor) ? most : 0) : readsReceipts(uri) ? once : Math.max(once, most)) && own?.online && !own.digits && !own.frozen && !balance.barred && !isOver && !asked.is_own && !paid;
-  const fresh = useAccount(Boolean(isAbove));
+  const forbidden = isMinor && (offlineFeature?.minorRefusal({ payee: asked.payee, minor: entered, now }) ?? say("minor-needs-network"));
+  const fresh = useAccount(wantsAccount);
   const account = fresh === undefined ? known : fresh;
-  const canOnline = isAbove && account && isOfBank(account, asked.payee);
-  const isOnline = canOnline && minor <= spendable(account, balance);
+  const choice = useRouteChoice({
+    uri,
+    amount_minor: entered,
+    is_connected: Boolean(own?.online && !own.digits && !own.frozen && !balance.barred && !isOver && !asked.is_own && !paid),
+    account: account ? { balance_minor: Math.max(0, account.balance_minor), spendable_minor: Math.max(0, spendable(account, balance)) } : null,
+    guardian: !isMinor ? null : forbidden ? "online_only" : offlineFeature.needsReserve(entered) ? "offline_first" : "online_first",
+  }, balance);
+  useEffect(() => setWantsAccount(Boolean(choice.wants_account)), [choice.wants_account]);
+  const { minor, offline_max_minor: most } = choice;
+  const isOnline = choice.route === "online" || choice.route === "both";
+  const go = (screen, props) => goOn(screen, { ...props, showsProof: choice.shows_proof });
   const [silent, missed] = [useRef(null), useRef(null)];
   const about = (payment) => ({ sum: money(payment.amount_minor, payment.currency), name: called(asked) });
   silent.current ??= !paid && unanswered().find((it) => it.counterparty === asked.payee);
@@ -147,10 +172,13 @@ export function Confirm({ own, uri, asked, balance, payments, credits, account: 
     return html`<${Missed} text=${say(`missed${arrived}`, about(missed.current))} why=${say(`missed-why${arrived}`)} button=${say(waits ? "show-again" : "see-payment")} go=${go}
       open=${() => go("Detail", { payment: missed.current, isFresh: true })} another=${() => setAnother(true)} />`;
   }
-  const order = { uri, amount_minor: asked.amount_minor ? null : minor, again: isPoster };
+  const memo = (isPoster && note.trim()) || undefined;
+  const order = { uri, amount_minor: asked.amount_minor ? null : minor, memo, again: isPoster };
+  const draftOnline = async () => draft({ ...asked, note: memo }, uri, minor, account, isPoster, account.asks_place ? await where() : undefined);
   const pay = async () => {
+    if (minor !== entered) return;
     if (isOnline) {
-      go("Online", { payment: draft(asked, uri, minor, account, isPoster, account.asks_place ? await where() : undefined) });
+      go("Online", { payment: await draftOnline() });
     } else {
       const { id, search_s: searchSeconds } = await ask("/v1/payments", order);
       const payment = await ask(`/v1/payments/${id}`);
@@ -159,12 +187,14 @@ export function Confirm({ own, uri, asked, balance, payments, credits, account: 
     }
     // Last: a full memory refuses it, and the payment was made.
     if (own) learn(asked.box);
+    if (isPoster && !asked.amount_minor) rememberWallCode(asked.payee, uri);
     if (keeps) keep({ author: asked.payee, name: asked.name ?? (asked.memo || called(asked)), link: uri });
   };
   const isKept = ownName(asked.payee) !== undefined;
-  const isAsking = isAbove && fresh === undefined && !account && (isMinor || minor > most);
-  let hint = wrong || (sum.trim() && minor === 0 ? say("type-sum") : !isAsking && ((most > 0 && forbidden) || whyNot({ own, balance, asked, minor, most, account })));
-  if (canOnline && !wrong) hint = !isOnline && hint && say("above-account", { sum: money(spendable(account, balance), currency) });
+  const isAsking = choice.isPending || (choice.wants_account && !choice.hasAccount && fresh !== null && (isMinor || minor > most));
+  const lacks = choice.wants_account && account && say("above-account", { sum: money(spendable(account, balance), currency) });
+  const obstacle = choice.route === "none" && !isAsking && (lacks || (most > 0 && forbidden) || whyNot({ own, balance, asked, minor, most, account }));
+  let hint = wrong || (sum.trim() && entered === 0 ? say("type-sum") : obstacle);
   // Nothing is known before the sum is: the account may pay it.
   if (minor === 0 && !sum.trim() && known && !own.frozen) hint = "";
   if (isOver) hint = `${say("over", { time: clock(asked.expires) })} ${own?.online ? "" : say("over-clock")}`;
@@ -173,13 +203,12 @@ export function Confirm({ own, uri, asked, balance, payments, credits, account: 
   // The newer part of the limit ends the older one, until the bank gives the next.
   const halves = (balance.grants ?? []).map((it) => it.left_minor);
   const from = halves.findIndex((left) => left >= minor);
-  const after = !known && from > 0 && minor <= once && say("left-after", { sum: money(halves.slice(from).reduce((sum, left) => sum + left, 0) - minor, currency) });
+  const after = !known && from > 0 && minor <= balance.can_pay_now_minor && say("left-after", { sum: money(halves.slice(from).reduce((sum, left) => sum + left, 0) - minor, currency) });
   const payFrom = familyFeature && account && isOfBank(account, asked.payee) && !(wrong || isOver || paid) &&
-    html`<${familyFeature.PayFrom} minor=${minor} currency=${currency} isOnly=${Boolean(hint)} go=${go}
-      draft=${async () => draft(asked, uri, minor, account, isPoster, account.asks_place ? await where() : undefined)} />`;
+    html`<${familyFeature.PayFrom} minor=${minor} currency=${currency} isOnly=${Boolean(hint)} go=${go} draft=${draftOnline} />`;
   const payOffline = offlineFeature && !(wrong || isOver || paid) &&
     html`<${offlineFeature.PayOffline} ...${{ asked, order, minor, now, look, go }} isOnline=${Boolean(payFrom)} isOnly=${Boolean(hint)} />`;
-  const canPay = !hint && !isAsking && minor > 0;
+  const canPay = !hint && !isAsking && choice.route !== "none" && (!isOnline || account);
   return html`<section class="screen"><${Bar} title=${say("pay-it")}><${Have} account=${account} balance=${balance} /></${Bar}>
     <${Slip} name=${called(asked)} checked=${asked.name && say("name-checked")}
       about=${asked.name ? isKept && asked.name !== called(asked) && asked.name : say(isKept ? "own-name" : "name-unknown")}>
@@ -187,9 +216,10 @@ export function Confirm({ own, uri, asked, balance, payments, credits, account: 
         ? html`<${Sum} minor=${asked.amount_minor} currency=${currency} />`
         : html`<label>${say("how-much", { currency: sign(currency) })}<input class="large" inputmode="decimal" value=${sum} onInput=${(it) => setSum(it.target.value)} /></label>`}
       ${asked.memo && html`<p>${asked.memo}</p>`}
+      ${isPoster && html`<input name="note" aria-label=${say("what-for")} placeholder=${say("what-for")} maxlength="60" value=${note} onInput=${(it) => setNote(it.target.value)} />`}
       ${isPoster && !isKept && !isFull() && html`<label class="tick"><input type="checkbox" checked=${keeps} onChange=${(it) => setKeeps(it.target.checked)} />${say("keep")}</label>`}
-      <p class="soft small">${isAsking ? say("joining") : isOnline ? !(isMinor && readsReceipts(uri)) && say(readsReceipts(uri) ? "online-why" : "online-older") : canPay && after} ${isOnline && account.asks_place && say("place-why")}</p>
-      <${Problem} text=${problem || hint} />${isOver && html`<${ResetClock} own=${own} look=${look} />`}${!hint && !problem && html`<${Place} />`}${payFrom}${payOffline}</${Slip}>
+      <p class="soft small">${isAsking ? !choice.isPending && say("joining") : isOnline ? !(isMinor && readsReceipts(uri)) && say(readsReceipts(uri) ? "online-why" : "online-older") : canPay && after} ${isOnline && account?.asks_place && say("place-why")}</p>
+      <${Problem} text=${problem || hint} />${isOver && html`<${ResetClock} own=${own} look=${look} />`}${payFrom}${payOffline}</${Slip}>
     <${Dock}><${Back} go=${go} text=${say("not-now")} />
       ${paid && html`<button class="do" onClick=${() => go("Detail", { payment: paid })}>${say("see-payment")}</button>`}
       ${!paid && !canPay && html`<${Gap} />`}

@@ -79,6 +79,9 @@ export function sureness(payment) {
   return { marks: "✕", text: say("nothing"), ended: true };
 }
 
+/** Whether the payee's own phone has answered. The bank may have paid one that knows nothing yet. */
+export const isAccepted = ({ state, verdict }) => state === "received" || verdict === "Accepted";
+
 /** What the bank has to hear of soon, so that it still pays. */
 export const isUrgent = ({ direction, state, claim_until: until }) =>
   direction === "in" && state === "received" && until - bankNow() < URGENT_S;

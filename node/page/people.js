@@ -1,17 +1,13 @@
 // People whom somebody pays again, by names of their own. They stay here for times without a network, and at the bank for the
 // next phone.
 
-import { html, useState } from "/page/vendor/preact.js";
-import { Problem } from "/page/codes.js";
 import { ask } from "/page/device.js";
-import { Back, Bar, Dock, Seal } from "/page/parts.js";
-import { say } from "/page/words.js";
 
 const KEPT = "people";
 /** As many as the bank keeps. */
 const MOST = 200;
 /** Letters of a name. */
-const NAME_MAX = 60;
+export const NAME_MAX = 60;
 
 /** What was read last: every row of a list asks for a name. */
 const read = {};
@@ -32,7 +28,7 @@ export const isFull = () => people().length >= MOST;
 export const ownName = (author) => people().find((it) => it.author === author)?.name;
 
 /** A name without what messengers put around it, and nobody sees. Joiners belong to the letters of some scripts. */
-const seen = (name) => name.replace(/(?![\u200c\u200d])[\p{Cc}\p{Cf}]/gu, "").trim();
+export const seen = (name) => name.replace(/(?![\u200c\u200d])[\p{Cc}\p{Cf}]/gu, "").trim();
 
 /** Keeps somebody, or forgets whoever has no name any more. Two of one name are told apart by their numbers. */
 export function keep({ author, name, link }) {
@@ -76,41 +72,4 @@ async function exchange() {
   } catch {
     // It is said the next time.
   }
-}
-
-/** All of them: a tap pays. */
-export function People({ go }) {
-  const [wanted, setWanted] = useState("");
-  const [problem, setProblem] = useState("");
-  const all = people();
-  const shown = all.filter((it) => it.name.toLowerCase().normalize().includes(wanted.trim().toLowerCase().normalize()));
-  const pay = async ({ link }) => {
-    try {
-      go("Confirm", { uri: link, asked: await ask("/v1/requests/read", { uri: link }) });
-    } catch (refused) {
-      setProblem(refused.message);
-    }
-  };
-  const row = (person) => html`<li><button onClick=${() => pay(person)}><${Seal} name=${person.name} /><span class="who">${person.name}</span></button>
-    <button aria-label=${say("change-name", person)} onClick=${() => go("Person", { person })}>✎</button></li>`;
-  return html`<section class="screen"><${Bar} title=${say("people")} /><div class="body grows">
-    ${all.length > 8 && html`<input type="search" aria-label=${say("name")} placeholder=${say("name")} value=${wanted} onInput=${(it) => setWanted(it.target.value)} />`}
-    <${Problem} text=${problem} />
-    <ul class="people">${shown.map(row)}</ul></div>
-    <${Dock}><${Back} go=${go} to="Pay" /></${Dock}></section>`;
-}
-
-/** Another name for somebody, or none any more. */
-export function Person({ person, go }) {
-  const [name, setName] = useState(person.name);
-  const isTaken = people().some((it) => it.author !== person.author && it.name === seen(name));
-  const change = (name) => {
-    keep({ ...person, name });
-    go(people().length > 0 ? "People" : "Pay");
-  };
-  return html`<section class="screen"><${Bar} title=${person.name} />
-    <div class="middle"><label>${say("name")}<input maxlength=${NAME_MAX} value=${name} onInput=${(it) => setName(it.target.value)} /></label>
-      <p class="soft small">${say("own-name")}</p><${Problem} text=${isTaken && say("name-taken")} />
-      <button class="text" onClick=${() => change("")}>${say("forget")}</button></div>
-    <${Dock}><${Back} go=${go} to="People" /><button class="do" disabled=${!seen(name) || isTaken} onClick=${() => change(seen(name))}>${say("save")}</button></${Dock}></section>`;
 }

@@ -1,6 +1,9 @@
 // One purse: what the account holds and what is set aside for this phone are one sum, and any of it can be paid while the bank answers.
 
+import { useMemo } from "/page/vendor/preact.js";
 import { ask } from "/page/device.js";
+import { offlineFeature } from "/page/family.js";
+import { isPayment, sureness } from "/page/payment.js";
 
 /** How often the bank is asked anew after it has found too little on the account, and the pause between, milliseconds. */
 const [TRIES, PAUSE] = [4, 1000];
@@ -17,6 +20,25 @@ const lacking = async (minor) => minor - (await ask("/v1/account", {})).balance_
 export const spendable = (account, balance) =>
   account.balance_minor + Math.min(balance.left_minor + (balance.returning_minor ?? 0), account.devices.find((it) => it.is_this)?.reserved_minor ?? 0);
 
+export const LAST_BALANCE = "last-balance";
+
+/** The spendable balance when the bank last answered, less what this phone has paid since. Null if it never has. */
+export const useLastBalance = (account, { balance, payments }) => useMemo(() => {
+  const signed = (payments ?? []).filter((it) => it.direction === "out" && !it.slot);
+  if (account && balance) {
+    const last = { minor: spendable(account, balance), sequence: signed.reduce((most, it) => Math.max(most, it.sequence), -1) };
+    try {
+      if (JSON.stringify(last) !== localStorage.getItem(LAST_BALANCE)) localStorage.setItem(LAST_BALANCE, JSON.stringify(last));
+    } catch {
+      // Storage is full. An outdated balance would be worse than none.
+      localStorage.removeItem(LAST_BALANCE);
+    }
+  }
+  const last = JSON.parse(localStorage.getItem(LAST_BALANCE) ?? "null");
+  const since = signed.filter((it) => it.sequence > last?.sequence && isPayment(it) && !sureness(it).ended);
+  return last && Math.max(balance?.left_minor ?? 0, since.reduce((minor, it) => minor - it.amount_minor, last.minor));
+}, [account, payments, balance?.left_minor]);
+
 /** A gateway of an earlier release does not know `entries`, and gives that error no code. */
 const isEarlier = ({ status, code }) => status === 422 && !code;
 
@@ -25,9 +47,9 @@ const isEarlier = ({ status, code }) => status === 422 && !code;
  * Recalling pays nobody: only the order does, once.
  */
 export async function payFromPurse(order, send, minor = order.amount_minor) {
+  let entries = (await offlineFeature?.recallForDailyCap(order.delegation, minor)) ?? [];
   // A delegate pays with the owner's money.
-  if (order.delegation) return send(order);
-  let entries = [];
+  if (order.delegation) return send(entries.length > 0 ? { ...order, entries } : order);
   for (let tries = 0; ; tries++) {
     try {
       return await send(entries.length > 0 ? { ...order, entries } : order);

@@ -6,8 +6,8 @@ import { Code, Copy, Problem } from "/page/codes.js";
 import { ask } from "/page/device.js";
 import { atCounter } from "/page/online.js";
 import { Back, Bar, Dock, Marks, Sum, Yet } from "/page/parts.js";
-import { bankNow, called } from "/page/payment.js";
-import { end, openSale, storedSale, takeBack } from "/page/sale.js";
+import { bankNow, called, sureness } from "/page/payment.js";
+import { close, openSale, storedSale } from "/page/sale.js";
 import { Slip } from "/page/slip.js";
 import { clock, day, has, say } from "/page/words.js";
 
@@ -20,6 +20,8 @@ const STORED_MAX = 30;
 const FRESH_S = 600;
 /** Ends the link of a wallet that reads receipts. Every parser of links stops at the dot. */
 const READS_RECEIPTS = ".R";
+/** Follows that while the wallet is offline, so that the payer's wallet shows its proof. */
+const IS_OFFLINE = ".O";
 /** The length of an online payment's ID. Offline payments have longer ones, and their own codes. */
 const ID_LENGTH = 32;
 
@@ -27,7 +29,8 @@ const ID_LENGTH = 32;
 export const isReceipt = (text) => /RECEIPT:[A-Z2-7]{16}/i.test(text);
 
 /** @param {string} uri A request of this wallet. Only links to a bank are marked: a bare `HUNDI:` code may be parsed strictly. */
-export const tillLink = (uri) => (uri.includes("#") && !uri.startsWith("pay=") ? uri + READS_RECEIPTS : uri);
+export const tillLink = (uri, isOffline = false) =>
+  (uri.includes("#") && !uri.startsWith("pay=") ? uri + READS_RECEIPTS + (isOffline ? IS_OFFLINE : "") : uri);
 
 /** @param {string} uri */
 export const readsReceipts = (uri) => /#\S+\.R\b/i.test(uri);
@@ -75,7 +78,7 @@ export function ReceiptLink(/** @type {any} */ { payment, own, go }) {
 }
 
 /** The payer's screen, for the shop to scan. */
-export function ShowReceipt(/** @type {any} */ { payment, own, go }) {
+export function ShowReceipt(/** @type {any} */ { payment, own, showsProof, go }) {
   const { receipt, error } = useReceipt(payment.ref, true, own?.online);
   const word = error?.status === 0 ? "receipt-needs-network" : `receipt-${error?.code}`;
   return html`<section class="screen"><${Bar} title=${say("to", { name: called(payment) })} />
@@ -84,9 +87,9 @@ export function ShowReceipt(/** @type {any} */ { payment, own, go }) {
       ${receipt && html`<div class="bill"><div class="stub"><${Sum} minor=${receipt.amount_minor} currency=${receipt.currency} />
             <p class="small"><${Marks} payment=${payment} /> ${payment.hold ? say("receipt-whole-bill") : when(payment)}</p></div>
           <${Code} text=${receipt.code} name=${say("payment-code")} /></div>
-        <div><p class="lead">${say("hold")}</p><p class="soft small">${say("receipt-if-unread")}</p></div>
+        <div><p class="lead">${showsProof ? say("show-paid", { name: called(payment) }) : say("hold")}</p><p class="soft small">${say("receipt-if-unread")}</p></div>
         <div class="links"><${Copy} text=${receipt.code} label=${say("copy-text")} /></div>`}</div>
-    <${Dock}>${error && html`<button class="or" onClick=${() => go("ShowReceipt", { payment })}>${say("ask-again")}</button>`}
+    <${Dock}>${error && html`<button class="or" onClick=${() => go("ShowReceipt", { payment, showsProof })}>${say("ask-again")}</button>`}
       <${Back} kind="do" go=${go} text=${say("done")} /></${Dock}></section>`;
 }
 
@@ -108,7 +111,6 @@ export async function takeReceipt(text, { addScanned, received, go }) {
   const isNew = addScanned(payment);
   markTold(ref);
   if (paysRequest && isForSale) return closeSale(sale, payment, received);
-  if (paysRequest) await ask("/v1/requests/withdraw", { request: fields.request });
   const doubt = Object.entries({
     "seen": !isNew,
     "other-sale": fields.request && !isForSale && (sale || !paysRequest),
@@ -121,11 +123,9 @@ export async function takeReceipt(text, { addScanned, received, go }) {
   return true;
 }
 
-/** @type {(sale: any, payment: object, received: (payment: object) => void) => Promise<true>} A second payment of it is returned. */
-async function closeSale(sale, payment, received) {
-  // Before waiting, so that the list of credits does not close the sale too.
-  end();
-  await takeBack(sale);
+/** @type {(sale: any, payment: object, received: (payment: object) => void) => true} */
+function closeSale(sale, payment, received) {
+  close(sale);
   received(payment);
   return true;
 }
@@ -138,7 +138,7 @@ export function CheckReceipt(/** @type {any} */ { payment, doubt, received, go }
     <${Slip} name=${say("from", { name: called(payment) })} seal=${called(payment)}>
       <div class="lines" role="alert"><${Yet}>! ${say(`receipt-${doubt}`)}</${Yet}>
         <${Sum} minor=${payment.amount_minor} currency=${payment.currency} />
-        <p>${doubt === "seen" ? say("had-before", { time: clock(payment.time) }) : say("receipt-recorded")}</p>
+        <p>${doubt === "seen" ? say("had-before", { time: clock(payment.time) }) : payment.state === "settled" ? say("receipt-recorded") : sureness(payment).text}</p>
         ${sale && html`<p class="lead">${say("receipt-sale-open")}</p>`}</div></${Slip}>
     <${Dock}><button class=${canUse ? "or" : "do"} onClick=${() => (sale ? go("Ask", sale) : go("Home"))}>${say("back")}</button>
       ${canUse && html`<button class="do" onClick=${() => closeSale(sale, payment, received)}>${say("receipt-use")}</button>`}

@@ -1,4 +1,7 @@
 // Durable tables of records, in IndexedDB. The Android app replaces this file.
+//
+// Records are encrypted with a key that scripts can use but not read. That keeps voucher codes and group keys out of a search of the
+// browser's files. It does not stop code that runs in this page, or somebody who copies the whole profile.
 
 import { say } from "/page/words.js";
 
@@ -22,7 +25,7 @@ const result = (request) => new Promise((resolve, reject) => {
  * @param {string} databaseName Each table has its own database, which is opened on first use.
  * @returns {Table}
  */
-export function openTable(name, databaseName = name) {
+function openPlainTable(name, databaseName = name) {
   /** @type {IDBDatabase | null} */
   let database = null;
   async function open() {
@@ -45,5 +48,52 @@ export function openTable(name, databaseName = name) {
         transaction.onabort = () => reject(new Error(say("device-full")));
       });
     },
+  };
+}
+
+const keys = openPlainTable("keys");
+/** @type {CryptoKey | undefined} */
+let cachedKey;
+
+/** @returns {Promise<CryptoKey>} Creates the key on first use, in one window at a time. */
+const loadKey = async () => (cachedKey ??= await navigator.locks.request("record-key", async () => {
+  const stored = (await keys.get("records"))?.key;
+  if (stored instanceof CryptoKey) return stored;
+  const key = await crypto.subtle.generateKey({ name: "AES-GCM", length: 256 }, false, ["encrypt", "decrypt"]);
+  await keys.write([{ id: "records", key }]);
+  return key;
+}));
+
+/** @param {Row} row Encrypts the fields as one line of JSON, followed by the bytes. */
+async function encrypt({ bytes, ...fields }) {
+  const iv = crypto.getRandomValues(new Uint8Array(12));
+  const plain = await new Blob([JSON.stringify(fields), ...(bytes ? ["\n", bytes.slice()] : [])]).arrayBuffer();
+  return { id: fields.id, iv, encrypted: await crypto.subtle.encrypt({ name: "AES-GCM", iv }, await loadKey(), plain) };
+}
+
+/** @type {(stored: any) => Promise<Row>} */
+async function decrypt({ iv, encrypted }) {
+  const plain = new Uint8Array(await crypto.subtle.decrypt({ name: "AES-GCM", iv }, await loadKey(), encrypted));
+  const end = plain.indexOf(10);
+  const fields = JSON.parse(new TextDecoder().decode(end < 0 ? plain : plain.subarray(0, end)));
+  return end < 0 ? fields : { ...fields, bytes: plain.slice(end + 1) };
+}
+
+/** @type {(name: string, databaseName?: string) => Table} Records of earlier releases are encrypted when they are read. */
+export function openTable(name, databaseName) {
+  const table = openPlainTable(name, databaseName);
+  /** @type {Table["write"]} */
+  const write = async (put, deleted) => table.write(await Promise.all(put.map(encrypt)), deleted);
+  /** @param {Row[]} rows */
+  async function read(rows) {
+    const plain = rows.filter((it) => !it.encrypted);
+    // With full storage they stay as they are.
+    if (plain.length > 0) await write(plain).catch(() => {});
+    return Promise.all(rows.map((it) => (it.encrypted ? decrypt(it) : it)));
+  }
+  return {
+    all: async () => read(await table.all()),
+    get: (id) => table.get(id).then(async (row) => row && (await read([row]))[0]),
+    write,
   };
 }

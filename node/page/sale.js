@@ -28,7 +28,8 @@ export async function createRequest(terms) {
 
 /** Asks for a sum, which may be the rest of a `whole` sale. */
 export async function begin(minor, memo, whole) {
-  const sale = { request: await createRequest({ amount_minor: minor || null, memo }), memo, whole };
+  const sale = { request: await createRequest({ amount_minor: minor || null, memo }), memo, whole, time: bankNow() };
+  leave();
   // The request expires by the bank's clock.
   sale.ahead = (await phone())?.clock_ahead_s;
   if (whole) localStorage.setItem(RESTS, JSON.stringify([...restRequests(), [sale.request.request, whole.id]].slice(-RESTS_MAX)));
@@ -39,15 +40,48 @@ export async function begin(minor, memo, whole) {
 /** Whether a payment is that of a request: whoever pays less by its number has not paid it. */
 export const pays = (payment, request) => payment.request === request.request && payment.amount_minor >= (request.amount_minor ?? 0);
 
+/** How the ID of a request for one sale begins. A code on the wall has another beginning. */
+const ONE_SALE = "707274";
+export const isForOneSale = (payment) => Boolean(payment.request?.startsWith(ONE_SALE));
+export const isOtherSale = (payment, sale) => isForOneSale(payment) && payment.request !== sale.request.request;
+
 export const end = () => localStorage.removeItem(KEPT);
 
-/** Takes it back: whoever pays it later gets the money back. Returns the payment that has come before, if one has. */
-export async function takeBack({ request }) {
-  const { paid } = await ask("/v1/requests/withdraw", { request: request.request });
+/** Records that its code was shown offline, so that a customer may pay it unseen. */
+export const markOffline = () => storedSale() && localStorage.setItem(KEPT, JSON.stringify({ ...storedSale(), isOffline: true }));
+
+const LEFT = "left-sales";
+const LEFT_MAX = 20;
+
+/** The offline sales that the shop has moved on from. They can still be paid. */
+export const leftSales = () => JSON.parse(localStorage.getItem(LEFT) ?? "[]");
+const otherLeft = ({ request }) => leftSales().filter((it) => it.request.request !== request.request);
+
+/** Moves on to the next customer without cancelling. */
+export function leave() {
+  const sale = storedSale();
+  if (sale?.isOffline && sale.request.amount_minor) localStorage.setItem(LEFT, JSON.stringify([...otherLeft(sale), { time: bankNow(), ...sale }].slice(-LEFT_MAX)));
   end();
-  localStorage.setItem(WITHDRAWN, JSON.stringify([...withdrawn(), request.request]));
+}
+
+/** Makes a sale that was left the open one again. */
+export function resume(sale) {
+  leave();
+  localStorage.setItem(KEPT, JSON.stringify(sale));
+  return sale;
+}
+
+/** Ends it, and has the bank refuse further online payments. The device still accepts offline ones: sale-cards.js asks about them. */
+export function close(sale) {
+  end();
+  localStorage.setItem(LEFT, JSON.stringify(otherLeft(sale)));
+  localStorage.setItem(WITHDRAWN, JSON.stringify([...withdrawn(), sale.request.request]));
   tellWithdrawn();
-  return paid;
+}
+
+export function cancel(sale) {
+  close(sale);
+  localStorage.setItem(CANCELLED, JSON.stringify([...cancelled(), sale.request.request].slice(-CANCELLED_MAX)));
 }
 
 const CANCELLED = "cancelled";
@@ -56,7 +90,6 @@ const CANCELLED_MAX = 100;
 
 /** The sales that somebody has cancelled. The bank's counter takes money for one until it has heard of that. */
 export const cancelled = () => JSON.parse(localStorage.getItem(CANCELLED) ?? "[]");
-export const noteCancelled = (all) => localStorage.setItem(CANCELLED, JSON.stringify(all.slice(-CANCELLED_MAX)));
 
 const WITHDRAWN = "withdrawn";
 const withdrawn = () => JSON.parse(localStorage.getItem(WITHDRAWN) ?? "[]");

@@ -1,35 +1,21 @@
 // Reading a payee's code: with the camera, or from a picture.
 
-let decodeQR;
+let loading;
 let failures = 0;
 
 /** Loads the decoder, which the first screen does not wait for. Browsers retry a failed import only under another URL. */
-export async function loadDecoder() {
-  decodeQR ??= (await import(`/page/vendor/qr-decode.js${failures ? `#${failures}` : ""}`).catch((error) => {
-    failures += 1;
-    throw error;
-  })).default;
-}
+export const loadDecoder = () => (loading ??= import(`/page/decoder.js${failures ? `#${failures}` : ""}`).then((it) => it.prepare().then(() => it)).catch((error) => {
+  [loading, failures] = [undefined, failures + 1];
+  throw error;
+}));
 
-/** Wider pictures than this only take longer. */
-const WIDTH_MAX = 900;
+/** Without these, phones give 640 × 480, and some do not focus. */
+const CAMERA = { facingMode: "environment", width: { ideal: 1280 }, height: { ideal: 720 }, advanced: [{ focusMode: "continuous" }] };
 /** Delay between attempts to reopen a camera that is still unavailable. */
 const REOPEN_MS = 1000;
 
-function read(source, width, height) {
-  const scale = Math.min(1, WIDTH_MAX / width);
-  const canvas = new OffscreenCanvas(Math.round(width * scale), Math.round(height * scale));
-  const paper = canvas.getContext("2d", { willReadFrequently: true });
-  paper.drawImage(source, 0, 0, canvas.width, canvas.height);
-  try {
-    return decodeQR(paper.getImageData(0, 0, canvas.width, canvas.height));
-  } catch {
-    return undefined; // There is no code in it.
-  }
-}
-
-/** Looks through the camera and tells of every code that it sees. Returns what ends that; fails where there is no camera. */
-export async function look(video, found) {
+/** Looks through the camera and tells of every code that it sees. Returns what ends that; fails where there is no camera. `hasTorch` gets the torch's switch, if there is one. */
+export async function look(video, found, hasTorch) {
   let [stream, going] = [null, true];
   const release = () => stream?.getTracks().forEach((track) => track.stop());
   const stop = () => {
@@ -37,25 +23,27 @@ export async function look(video, found) {
     release();
   };
   const open = async () => {
-    stream = await navigator.mediaDevices.getUserMedia({ video: { facingMode: "environment" } });
+    stream = await navigator.mediaDevices.getUserMedia({ video: CAMERA });
     if (!going) return release();
     video.srcObject = stream;
     await video.play().catch((error) => {
       release();
       throw error;
     });
+    const [track] = stream.getVideoTracks();
+    if (track.getCapabilities?.().torch) hasTorch?.((torch) => track.applyConstraints({ ...CAMERA, advanced: [...CAMERA.advanced, { torch }] }));
   };
-  await loadDecoder();
+  const { decode } = await loadDecoder();
   await open();
-  const next = () => {
+  const next = async () => {
     if (!going) return;
     // The system ends the track when the screen goes off or another app takes the camera.
     if (stream.getTracks().some((track) => track.readyState === "ended")) {
       const retry = () => setTimeout(next, REOPEN_MS);
       return document.hidden ? retry() : open().then(retry, retry);
     }
-    const text = video.videoWidth ? read(video, video.videoWidth, video.videoHeight) : undefined;
-    if (text) found(text);
+    const text = video.videoWidth && await decode(video, video.videoWidth, video.videoHeight).catch(() => {});
+    if (text && going) found(text);
     setTimeout(next, 60);
   };
   next();
@@ -64,6 +52,6 @@ export async function look(video, found) {
 
 /** What the code in a picture says; nothing when there is none. */
 export async function readPicture(file) {
-  const [picture] = await Promise.all([createImageBitmap(file), loadDecoder()]);
-  return read(picture, picture.width, picture.height);
+  const [picture, { decode }] = await Promise.all([createImageBitmap(file), loadDecoder()]);
+  return decode(picture, picture.width, picture.height);
 }

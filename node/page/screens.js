@@ -13,6 +13,8 @@ const FEATURES = {
   "/page/laptop.js": ["Laptop"],
   "/page/limit.js": ["Limit"],
   "/page/notify.js": ["Notify"],
+  "/page/report.js": ["Report"],
+  "/page/saved-payees.js": ["People", "Person"],
   "/page/vouchers.js": ["NewVoucher", "Voucher", "Vouchers"],
   "/page/groups": ["Groups"],
 
@@ -35,5 +37,10 @@ export const LAZY_SCREENS = Object.fromEntries(
 let essentials;
 
 /** Loads the QR decoder and the single-module screens. A wallet that has just joined may lose its network before they are cached. */
-export const loadEssentials = () =>
-  (essentials ??= Promise.allSettled([loadDecoder(), loadExternal(), ...Object.keys(FEATURES).filter((it) => it.endsWith(".js")).map(loadFeature)]));
+export function loadEssentials() {
+  if (essentials) return essentials;
+  // Nothing waits for the decoder, which is large. A scanner that needs it joins this download.
+  loadDecoder().catch(() => {});
+  essentials = Promise.allSettled([loadExternal(), ...Object.keys(FEATURES).filter((it) => it.endsWith(".js")).map(loadFeature)]);
+  return essentials;
+}

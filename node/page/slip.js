@@ -3,7 +3,7 @@
 import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
 import { Bar, Dock, Icon, Seal, Small, Sum } from "/page/parts.js";
-import { called, memoOf, paidVia, sureness } from "/page/payment.js";
+import { called, isAccepted, memoOf, paidVia, sureness } from "/page/payment.js";
 import { useShare } from "/page/picture.js";
 import { announce } from "/page/sound.js";
 import { ago, say, seconds } from "/page/words.js";
@@ -26,16 +26,17 @@ export function Paid({ payment, own, balance, more, go, children }) {
     return () => clearInterval(timer);
   }, []);
   const { marks, text } = sureness(payment);
+  const isSeen = isAccepted(payment);
   const [share, problem] = useShare();
   const since = now / 1000 - (own?.clock_ahead_s ?? 0) - payment.time;
   return html`<section class="screen green">
     <header class="bar"><h1 class="clock">${seconds(now / 1000)}</h1><span class="small">${ago(since)}</span></header>
     <div class="middle"><${Seal} kind="live ${payment.state === "settled" ? "solid" : ""}"><${Icon} name="tick" /></${Seal}>
       <div role="status"><${Sum} minor=${payment.amount_minor} currency=${payment.currency} />
-        <p class="name">${say("to", { name: called(payment) })}</p><p>${paidVia(payment)}</p><p><b>${text}</b> ${more ?? say("can-go")}</p></div>
+        <p class="name">${say("to", { name: called(payment) })}</p><p>${paidVia(payment)}</p><p><b>${!isSeen && `${marks} `}${text}</b> ${more ?? say(isSeen ? "can-go" : "paid-unseen")}</p></div>
       <${Problem} text=${problem || ((own?.frozen || balance.barred) && say("stopped"))} /></div>
-    <div class="journey"><p aria-hidden="true">${[...marks].map((mark) => html`<i>${mark}</i>`)}</p>
-      <p aria-hidden="true">${["step-phone", "step-way", "step-bank"].map((step) => html`<span>${say(step)}</span>`)}</p></div>
+    ${isSeen && html`<div class="journey"><p aria-hidden="true">${[...marks].map((mark) => html`<i>${mark}</i>`)}</p>
+      <p aria-hidden="true">${["step-phone", "step-way", "step-bank"].map((step) => html`<span>${say(step)}</span>`)}</p></div>`}
     <div class="links">${children}</div>
     <${Dock}><${Small} icon="share" text=${say("receipt")} onClick=${() => share.receipt(payment, balance, own)} />
       <button key="done" class="do" onClick=${() => go("Home")}>${say("done")}</button></${Dock}></section>`;

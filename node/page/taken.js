@@ -8,6 +8,7 @@ import { Back, Bar, Dock, Icon, Sum, Yet } from "/page/parts.js";
 import { bankNow } from "/page/payment.js";
 import { openSale, storedSale } from "/page/sale.js";
 import { paidTowards, requestRest, wholeOf } from "/page/voucher-sale.js";
+import { OWN, stored } from "/page/voucher-store.js";
 import { clock, day, has, money, say, shortDay } from "/page/words.js";
 
 /** The last moment of something that ends then. */
@@ -23,12 +24,12 @@ let taking = null;
 const details = (own, isForSale) => ({ time: Math.floor(bankNow(own)), sale: wholeOf(isForSale ? storedSale() : openSale()) });
 
 /** Whether this phone made the voucher. Claiming it would cancel it. */
-const isOwn = (text) => JSON.parse(localStorage.getItem("vouchers") ?? "[]").some((it) => it.vouchers && text.includes(it.vouchers[0].code));
+const isOwn = async (text) => (await stored(OWN)).some((it) => it.vouchers && text.includes(it.vouchers[0].code));
 
 /** Takes what a scanner has read, and shows it. */
 export async function takeScanned(text, { own, balance, go, isForSale = false }) {
   if (!own) throw new Error(say("voucher-phones"));
-  if (isOwn(text)) throw new Error(say("refused-voucher-own"));
+  if (await isOwn(text)) throw new Error(say("refused-voucher-own"));
   if (taking?.text !== text.trim()) taking = { text: text.trim(), done: take(text, balance.currency, own, details(own, isForSale)) };
   go("Taken", { ...(await taking.done.finally(() => { taking = null; })), isAtTill: true });
   return true;

@@ -5,7 +5,7 @@
 
 import { html, useEffect } from "/page/vendor/preact.js";
 import { counts, isPaid } from "/page/claims.js";
-import { begin, cancelled, noteCancelled, openSale, storedSale, takeBack } from "/page/sale.js";
+import { begin, cancel, openSale, storedSale } from "/page/sale.js";
 import { money, say } from "/page/words.js";
 
 /**
@@ -30,8 +30,8 @@ export const paidTowards = (claims, whole) =>
 export const requestRest = (whole, paid) => navigator.locks.request("sale", async () => {
   const [sale, due] = [storedSale(), whole.total - paid];
   if (wholeOf(sale)?.id === whole.id) {
-    if ((sale.request.amount_minor ?? 0) === due || (await takeBack(sale))) return null;
-    noteCancelled([...cancelled(), sale.request.request]);
+    if ((sale.request.amount_minor ?? 0) === due) return null;
+    cancel(sale);
   }
   return due > 0 && !openSale() ? begin(due, whole.memo, whole) : null;
 });

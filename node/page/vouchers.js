@@ -12,9 +12,9 @@ import { platform } from "/page/platform.js";
 import { payFromPurse } from "/page/purse.js";
 import { Slip } from "/page/slip.js";
 import { ClaimRow, lastMoment, refusal } from "/page/taken.js";
+import { OWN, SIGNED, stored } from "/page/voucher-store.js";
 import { date, money, readSum, say, sign, span } from "/page/words.js";
 
-const [KEPT, SIGNED] = ["vouchers", "vouchers-signed"];
 /** Days for which one can be made. */
 const DAYS = [1, 7, 30];
 /** The time after expiry in which shops can still submit a voucher, seconds. */
@@ -24,34 +24,35 @@ const LISTED = 200;
 /** So many signatures are remembered: five are open at a time. */
 const SIGNED_MAX = 200;
 
-const stored = (name) => JSON.parse(localStorage.getItem(name) ?? "[]");
+/** The lists as they were last read or written. */
+const lists = { [OWN]: [], [SIGNED]: [] };
+const update = async (name, change) => { lists[name] = await stored(name, change); };
 
-function store(name, all) {
-  try {
-    localStorage.setItem(name, JSON.stringify(all));
-  } catch {
-    throw new Error(say("device-full"));
-  }
-}
+/** Also moves the vouchers of earlier releases out of `localStorage`. */
+export const ready = () => Promise.all([update(OWN), update(SIGNED)]).catch(() => {});
 
 /** Whether a cancelled or expired voucher is still kept for a shop that may have accepted it offline. */
 const isReturning = (it) => ["stopped", "ended"].includes(it.state) && it.by === null && it.redeemed === 0 && it.returned_minor === 0;
 const returnsOn = ({ until }) => ({ day: date(until + GRACE_S) });
 
 /** The open and returning ones as the bank has last told them. */
-const kept = () => stored(KEPT);
-const keep = (sheets) => store(KEPT, sheets.filter((it) => (it.state === "open" && it.vouchers) || isReturning(it)));
-const others = ({ sheet }) => kept().filter((it) => it.sheet !== sheet);
+const kept = () => lists[OWN];
+const isKept = (it) => (it.state === "open" && it.vouchers) || isReturning(it);
+const keep = (sheet) => update(OWN, (all) => [sheet, ...all.filter((it) => it.sheet !== sheet.sheet)].filter(isKept));
 
 /** The `code` that this phone has signed of a bound one, and the `name` of its shop. No list makes it forget: a second signature is fraud. */
-const signedOf = ({ sheet }) => stored(SIGNED).find((it) => it.sheet === sheet);
+const signedOf = ({ sheet }, all = lists[SIGNED]) => all.find((it) => it.sheet === sheet);
 
-export const forgetVouchers = () => localStorage.removeItem(KEPT);
+export const forgetVouchers = () => update(OWN, () => []);
 
 export function Vouchers({ own, balance, claims, go }) {
   const [sheets, setSheets] = useState(kept);
   const [problem, setProblem] = useState("");
-  useEffect(() => { if (own.online) atCounter("/v1/vouchers").then((said) => keep(said.sheets)).then(() => setSheets(kept()), () => {}); }, [own.online]);
+  useEffect(() => {
+    // Another window may have changed them.
+    ready().then(() => setSheets(kept()));
+    if (own.online) atCounter("/v1/vouchers").then((said) => update(OWN, () => said.sheets.filter(isKept))).then(() => setSheets(kept()), () => {});
+  }, [own.online]);
   const show = (sheet) => unlock(sheet.each_minor).then(() => go("Voucher", { sheet }), ({ message }) => setProblem(message));
   const row = (it) => html`<button class="leads" onClick=${() => show(it)}><b>${money(it.each_minor, it.currency)}</b>
     <span class="soft small">${signedOf(it) ? say("to", signedOf(it)) : say("voucher-until", { time: lastMoment(it.until) })}</span><${Icon} name="next" /></button>`;
@@ -80,7 +81,7 @@ export function NewVoucher({ balance: { currency }, account, go }) {
       await unlock(minor);
       const order = { from: account.account, amount_minor: minor, expires_s: days * 86_400, bound_to: isBound ? author : undefined };
       const sheet = await payFromPurse(order, (order) => atCounter("/v1/vouchers", order, key));
-      keep([sheet, ...others(sheet)]);
+      await keep(sheet);
       sheet.vouchers ? go("Voucher", { sheet }) : go("Vouchers");
     } catch (refused) {
       setState({ problem: refused.status === 0 ? say("voucher-silent") : refusal(refused) });
@@ -111,7 +112,7 @@ function SignOver({ sheet, own, go }) {
       if (sheet.until <= bankNow(own)) throw new Error(say("refused-voucher-over"));
       const { code } = await ask("/v1/vouchers/sign", { text: sheet.vouchers[0].code, payee: shop.payee });
       // Another window may have signed it meanwhile.
-      if (!signedOf(sheet)) store(SIGNED, [{ sheet: sheet.sheet, code, name: called(shop) }, ...stored(SIGNED)].slice(0, SIGNED_MAX));
+      await update(SIGNED, (all) => (signedOf(sheet, all) ? all : [{ sheet: sheet.sheet, code, name: called(shop) }, ...all].slice(0, SIGNED_MAX)));
       go("Voucher", { sheet });
     } catch ({ message }) {
       setProblem(message);
@@ -134,7 +135,7 @@ export function Voucher({ sheet, own, go }) {
     if (!confirm(say("voucher-stop-sure", returnsOn(sheet)))) return;
     try {
       const stopped = await atCounter(`/v1/vouchers/${sheet.sheet}/stop`, {});
-      keep([stopped, ...others(sheet)]);
+      await keep(stopped);
       stopped.redeemed > 0 ? setProblem(say("voucher-was-used")) : go("Vouchers");
     } catch (refused) {
       setProblem(refusal(refused));

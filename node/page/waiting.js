@@ -8,7 +8,7 @@ import { atCounter, unanswered } from "/page/online.js";
 import { Back, Bar, Dock, Icon, Seal } from "/page/parts.js";
 import { bankNow, called, isUrgent, sureness, waitsForPayee } from "/page/payment.js";
 import { externalFeature } from "/page/rails.js";
-import { cancelled, noteCancelled } from "/page/sale.js";
+import { saleCards } from "/page/sale-cards.js";
 import { isNews, lastMoment } from "/page/taken.js";
 import { carries, choose, counted, unasked } from "/page/village.js";
 import { clock, date, has, money, say, weekday } from "/page/words.js";
@@ -80,21 +80,15 @@ export function Waiting(all) {
 }
 
 /** All of them, the most pressing first. */
-export function cards({ own, account, balance, payments, claims, credits, requests, answered, freshness, isTill, go }) {
+export function cards({ own, account, balance, payments, claims, list, requests, answered, freshness, isTill, go }) {
   const about = (payment) => ({ sum: money(payment.amount_minor, payment.currency), name: called(payment), day: payment.claim_until && date(payment.claim_until) });
   const card = (text, button, open, mark) => (payment) => html`<${Card} key=${payment.id ?? payment.key ?? payment.ref} name=${called(payment)} mark=${mark} text=${say(text, about(payment))}>
     <button class="or" onClick=${() => open(payment)}>${say(button)}</button></${Card}>`;
   const detail = (payment) => go("Detail", { payment, isFresh: true });
   const [silent, urgent] = [unanswered(), payments.findLast(isUrgent)];
-  const unwanted = new Set(cancelled());
-  const isUnwanted = (it) => it.direction === "in" && !it.counterparty && unwanted.has(it.request) && it.returned_minor === 0;
-  const decide = (payment) => {
-    noteCancelled(cancelled().filter((it) => it !== payment.request));
-    detail(payment);
-  };
   return [
     ...(familyFeature?.urgentCards(own, go) ?? []),
-    ...credits.filter(isUnwanted).map(card("was-cancelled", "look", decide, "!")),
+    ...saleCards(list, go),
     ...silent.filter((it) => !(it.approval && familyFeature)).map(card("no-answer-to", "ask-again", (payment) => go("Online", { payment }))),
     ...(externalFeature?.cards(go) ?? []),
     ...payments.filter(waitsForPayee).slice(0, 2).map(card("unanswered", "show-short", detail)),

@@ -41,7 +41,38 @@ export const say = (name, parts) => fill(words[name] ?? name, parts);
 /** Why something was refused: in the reader's language where that has words for it. */
 export const told = (code, detail) => (has(`refused-${code}`) ? say(`refused-${code}`) : detail);
 
-const locale = () => LANGUAGES[language].locale;
+const HOME_CURRENCY = "currency";
+let homeCurrency;
+try {
+  homeCurrency = localStorage.getItem(HOME_CURRENCY);
+} catch {
+  // The checkout also runs where storage is blocked.
+}
+
+/** The account's currency names the customer's country, whose way of writing sums and dates is then used. */
+export function setHomeCurrency(currency) {
+  if (!currency || currency === homeCurrency) return;
+  homeCurrency = currency;
+  try {
+    localStorage.setItem(HOME_CURRENCY, currency);
+  } catch {
+    // Storage is full. It is set again at each start.
+  }
+}
+
+const locales = new Map();
+
+/** An ISO 4217 code begins with its country's. Where the browser does not know that one, the day comes before the month. */
+function localeOf(tag, currency) {
+  const wanted = `${tag}-${currency.slice(0, 2)}`;
+  if (!locales.has(wanted)) locales.set(wanted, `${new Intl.DateTimeFormat(wanted).resolvedOptions().locale === wanted ? wanted : `${tag}-GB`}-u-nu-latn`);
+  return locales.get(wanted);
+}
+
+const locale = () => (homeCurrency ? localeOf(language, homeCurrency) : LANGUAGES[language].locale);
+
+/** Hindi would group every currency in lakhs. Without a home country, a dollar must say whose it is. */
+const moneyLocale = (currency) => (homeCurrency || !currency.endsWith("D") ? localeOf("en", homeCurrency ?? currency) : "en");
 
 /** A format is made once: that takes a hundred times as long as using it. */
 const formats = new Map();
@@ -72,14 +103,20 @@ export const decimals = (currency) => DECIMALS.find(([, codes]) => codes.include
 export function money(minor, currency) {
   const digits = decimals(currency);
   const whole = minor % 10 ** digits === 0;
-  return format(Intl.NumberFormat, { style: "currency", currency, minimumFractionDigits: whole ? 0 : digits }).format(minor / 10 ** digits);
+  return format(Intl.NumberFormat, { style: "currency", currency, minimumFractionDigits: whole ? 0 : digits }, moneyLocale(currency)).format(minor / 10 ** digits);
 }
 
 /** How people write a currency. */
 export const sign = (currency) => money(0, currency).replace(/[\d\s]/g, "");
 
+/** The country's decimal separator. */
+const point = (currency) => format(Intl.NumberFormat, {}, moneyLocale(currency)).format(0.5)[1];
+
 /** The longest sum that is read, without its decimals: beyond it a number is no longer exact. */
 const DIGITS_MAX = 12;
+
+/** Other ways in which people write a currency, the longer ones first. */
+const SIGNS = { INR: ["₹", "rs.", "rs", "रु.", "रु"], NGN: ["₦", "N"], IDR: ["Rp.", "Rp"], KES: ["KSh", "Sh"], MYR: ["RM"], THB: ["฿"], SGD: ["S$", "$"], USD: ["US$", "$"] };
 
 /** Minor units of a sum as people type it: in their own digits, grouped, with a sign for money. Fails with what to do. */
 export function readSum(text, currency) {
@@ -87,7 +124,11 @@ export function readSum(text, currency) {
     const place = it.codePointAt(0) & 15;
     return /\p{Nd}/u.test(it) ? (it < "०" ? place : place - 6) : it;
   });
-  const number = latin.replace(new RegExp(`₹|rs\\.?|रु\\.?|${currency}|/-`, "gi"), "").trim();
+  const signs = [currency, sign(currency), ...(SIGNS[currency] ?? []), "/-", "/="].map((it) => it.replace(/[$.]/g, "\\$&"));
+  const plain = latin.replace(new RegExp(signs.join("|"), "gi"), "").trim();
+  // Where points group the digits, one before the last decimals is still a decimal point, as on the keypad.
+  const isSwapped = point(currency) === "," && !new RegExp(`^\\d*\\.\\d{0,${decimals(currency)}}$`).test(plain);
+  const number = isSwapped ? plain.replace(/[.,]/g, (it) => (it === "." ? "," : ".")) : plain;
   // Space groups digits as a comma does.
   const bare = number.replace(/(\d)\s+(?=\d)/g, "$1,");
   if (/^\d+,\d\d?$/.test(bare)) throw new Error(say("sum-comma", { point: bare.replace(",", "."), whole: bare.replace(",", "") }));
@@ -102,7 +143,7 @@ export function readSum(text, currency) {
 /** A sum while it is typed. A comma stays where it was typed: whoever reads the sum asks what it means. */
 export function typing(text, currency) {
   const [whole, ...part] = (text || "0").split(".");
-  return money(0, currency).replace(/0/, [whole.includes(",") ? whole : format(Intl.NumberFormat).format(whole), ...part].join("."));
+  return money(0, currency).replace(/0/, [whole.includes(",") ? whole : format(Intl.NumberFormat, {}, moneyLocale(currency)).format(whole), ...part].join(point(currency)));
 }
 
 /** A text with a capital at its beginning. */

@@ -23,7 +23,7 @@ on_files() {
     [ ${#files[@]} = 0 ] || "${@:3}" "${files[@]}" || status=1
 }
 
-# tsc also reads the exempt files that new ones import. Their errors are dropped.
+# tsc also reads the exempt and vendored files that new ones import. Their errors are dropped.
 # shellcheck disable=SC2317,SC2329 # on_files calls it.
 tsc() {
     local files
@@ -46,7 +46,7 @@ tsc() {
 END
     "$node_modules/.bin/tsc" --project "$work" --pretty false >"$work/tsc" && return
     grep -q 'error TS' "$work/tsc" || return
-    ! awk -F '(' 'NR == FNR { exempt[$0]; next } /^[^ ]/ { is_shown = !($1 in exempt) } is_shown' "$here/exempt.txt" "$work/tsc" | grep .
+    ! awk -F '(' 'NR == FNR { exempt[$0]; next } /^[^ ]/ { is_shown = !($1 in exempt || $1 ~ /\/vendor\//) } is_shown' "$here/exempt.txt" "$work/tsc" | grep .
 }
 
 on_files '\.(ba)?sh$|^\.ci/' '^$' shellcheck

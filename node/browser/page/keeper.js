@@ -63,7 +63,7 @@ self.addEventListener("fetch", (event) => {
 async function show({ note: { what, id, at, name, payee, amount_minor: minor, currency, decimals }, language }) {
   const [tag, words] = await caches.match(`/page/words/${language}.json`).then(async (found) => [found ? language : "en", await (found ?? (await caches.match("/page/words/en.json"))).json()]);
   const digits = minor % 10 ** decimals === 0 ? 0 : decimals;
-  const sum = new Intl.NumberFormat(`${tag}-IN-u-nu-latn`, { style: "currency", currency, minimumFractionDigits: digits, maximumFractionDigits: digits }).format(minor / 10 ** decimals);
+  const sum = new Intl.NumberFormat(`en-${currency.slice(0, 2)}`, { style: "currency", currency, minimumFractionDigits: digits, maximumFractionDigits: digits }).format(minor / 10 ** decimals);
   const say = (word, who = name) => words[word].replace(/\{(\w+)\}/g, (_, part) => ({ sum, name: who })[part] ?? "");
   const other = (word) => (name ? say(word) : "");
   const [title, body] = {

@@ -10,12 +10,14 @@ import { show, tend as tendBoards } from "/page/groups/boards.js";
 import { Changes } from "/page/groups/changes.js";
 import { Collect, standing, useHolds } from "/page/groups/hold.js";
 import { markRead } from "/page/groups/notices.js";
+import { AddGuest, LateJoiner, NewRefund } from "/page/groups/participants.js";
 import { Field, News, Screen, nameOf, useTrying } from "/page/groups/parts.js";
 import { keepReconciled, recordPayments } from "/page/groups/reconcile.js";
 import { Cash, Repay } from "/page/groups/repay.js";
 import { Balance, Duplicates, Settle, balanceLabel } from "/page/groups/settle.js";
 import * as store from "/page/groups/store.js";
-import { accountOf, ownBalance, total } from "/page/groups/summary.js";
+import { accountOf, isGuest, ownBalance, total } from "/page/groups/summary.js";
+import { back as goBack, replace } from "/page/navigation.js";
 import { Icon, Seal, initial } from "/page/parts.js";
 import { platform } from "/page/platform.js";
 import { money, say, shortDay } from "/page/words.js";
@@ -53,11 +55,11 @@ function List({ balance: { currency }, open, go }) {
     const about = snapshot?.isFormer ? [say("g-former")] : [people > 1 ? say("g-so-many", { count: people }) : say(people ? "g-only-you" : "g-joining"), last];
     return html`<button key=${id} class="entry" onClick=${() => open("Group", { id })}><b class="initial" aria-hidden="true">${initial(name)}</b>
       <span class="who">${name}</span><b class="much">${minor !== 0 && money(Math.abs(minor), currency)}</b>
-      <span class="who soft small">${about.filter(Boolean).join(" · ")}</span><span class="small right">${snapshot && (minor !== 0 || last) && balanceLabel(minor)}</span></button>`;
+      <span class="who soft small">${about.filter(Boolean).join(" · ")}</span><span class="small right">${snapshot && (minor !== 0 || (last && people > 1 && snapshot.summary.bills.every((it) => it.late_joiners.length === 0))) && balanceLabel(minor)}</span></button>`;
   };
   const totals = [-1, 1].map((side) => total(snapshots.map(ownBalance).filter((it) => Math.sign(it) === side))).filter(Boolean);
   const way = ([icon, text]) => html`<p><${Icon} name=${icon} />${say(text)}</p>`;
-  return html`<${Screen} title=${say("groups")} problem=${failed?.message} back=${() => go("Home")} button=${html`<button class="do" onClick=${() => open("Enter")}>${say("g-new")}</button>`}>
+  return html`<${Screen} title=${say("groups")} problem=${failed?.message} back=${goBack} button=${html`<button class="do" onClick=${() => open("Enter")}>${say("g-new")}</button>`}>
     ${totals.length > 0 && html`<div class="totals">${totals.map((minor) => html`<${Balance} minor=${minor} currency=${currency} />`)}</div>`}
     ${groups?.length === 0 ? html`<p class="lead">${say("g-why")}</p><div class="steps">${[["code", "g-why-invite"], ["cash", "g-why-split"], ["shield", "g-why-held"]].map(way)}</div>` : html`<div>${groups?.map(row)}</div>`}
     <div class="links"><button class="text" onClick=${() => go("Pay")}>${say("g-scan")}</button></div></${Screen}>`;
@@ -107,19 +109,25 @@ function Group(all) {
       <ul>${lines.filter((it) => it.net).map((it) => html`<li class="event"><p>${it.title}<br /><span class="soft small">${shortDay(it.at)}</span></p><span class="small">${net(it.net)}</span></li>`)}</ul>
       ${ownBalance(all) === 0 && !isUnsent && forget}</${Screen}>`;
   }
+  const isUndecided = summary.bills.some((it) => it.late_joiners.length > 0);
+  const byDate = [...summary.bills].sort((one, other) => other.at - one.at);
   const status = (bill) => {
     const payers = Object.keys(bill.payers).map((it) => nameOf(group, it)).join(", ");
+    if (bill.is_refund) return `${shortDay(bill.at)} · ${say("g-refund")}`;
     if (bill.is_disputed) return `! ${say("g-disputed")}`;
     return holds[bill.reference] || !payers || (bill.is_asked && !bill.hold) ? standing(holds[bill.reference], bill) : `${shortDay(bill.at)} · ${say("g-paid-by", { name: payers })}`;
   };
-  const row = (bill) => html`<button key=${bill.id} class="entry line" onClick=${() => open("Bill", { id, billId: bill.id })}><span class="who">${bill.title}</span><b class="much">${money(bill.minor, currency)}</b>
-    <span class="who soft small">${status(bill)}</span><span class="small right">${bill.hold?.state === "paid" ? shortDay(bill.at) : net(bill.net[group.me])}</span></button>`;
+  const row = (bill) => html`<button key=${bill.id} class="entry line" onClick=${() => open("Bill", { id, billId: bill.id })}><span class="who">${bill.title}</span><b class="much">${bill.is_refund && "+ "}${money(bill.minor, currency)}</b>
+    <span class="who soft small">${status(bill)}</span><span class="small right">${bill.hold?.state === "paid" ? shortDay(bill.at) : bill.is_refund ? "" : net(bill.net[group.me])}</span></button>`;
   return html`<${Screen} title=${group.name} corner=${changes} problem=${problem} back=${back} button=${html`<button class="do" onClick=${() => open("NewBill", { id })}>${say("g-new-bill")}</button>`}>
-    ${summary.bills.length + summary.payments.length > 0 && balance}
+    <${LateJoiner} ...${all} trying=${trying} />
+    ${summary.bills.length > 0 && people.length < 2 && ownBalance(all) === 0 ? html`<p class="note">${say("g-alone-in-bills")}</p>`
+      : summary.bills.length + summary.payments.length > 0 && !(isUndecided && ownBalance(all) === 0) && balance}
     <button class="leads" onClick=${() => open("People", { id })}><span>${people.length > 1 ? say("g-so-many", { count: people.length }) : say(group.invitation ? "g-invite" : "g-only-you")}</span>
       <span class="seals">${people.slice(0, 5).map((it) => html`<${Seal} name=${it.name} />`)}</span><${Icon} name="next" /></button>
     <${News} ...${all} />
-    ${group.bills.length > 0 ? html`<div>${summary.bills.map(row)}</div>` : html`<p class="soft">${say("g-no-bills")}</p>`}</${Screen}>`;
+    ${group.bills.length > 0 ? html`<div>${byDate.map(row)}</div>
+      <div class="links"><button class="text" onClick=${() => open("NewRefund", { id })}>${say("g-refund")}</button></div>` : html`<p class="soft">${say("g-no-bills")}</p>`}</${Screen}>`;
 }
 
 function People(all) {
@@ -134,7 +142,8 @@ function People(all) {
     await edit({ remove: member });
     if (isMe) open("List");
   });
-  const row = (it) => html`<li key=${it.id} class="part"><${Seal} name=${it.name} /><span class="who">${nameOf(group, it.id)}</span>
+  const row = (it) => html`<li key=${it.id} class="part"><${Seal} name=${it.name} /><span class="who">${nameOf(group, it.id)}
+    ${isGuest(it) && html`<br /><span class="soft small">${say("g-guest")}</span>`}</span>
     <button class="text" onClick=${remove(it.id)}>${say(it.id === group.me ? "g-leave" : "g-remove")}<span class="unseen"> ${nameOf(group, it.id)}</span></button></li>`;
   const sharer = platform.share ? platform : navigator;
   const share = () => sharer.share({ text: say("g-come", { name: group.name }), url: link }).catch(() => {});
@@ -143,11 +152,11 @@ function People(all) {
     ${group.invitation ? html`<div class="bill invitation"><p class="stub"><b>${say("g-scan-this")}</b></p><${Code} text=${link} kind="invitation" /></div>
         <div class="links"><${Copy} text=${link} label=${say("copy")} />${sharer.share && html`<button class="text" onClick=${share}>${say("g-send")}</button>`}</div><p class="soft small">${say("g-who-joins")}</p>`
       : html`<p>${say("g-invitation-over")}</p><button class="or" onClick=${trying(() => edit("invite"))}>${say("g-invite")}</button>`}
-    <${News} ...${all} /><ul>${group.members.filter((it) => !it.is_gone).map(row)}</ul>
+    <${News} ...${all} /><ul>${group.members.filter((it) => !it.is_gone).map(row)}</ul><${AddGuest} id=${id} trying=${trying} />
     <${Field} label=${say("g-name")} value=${group.name} maxlength="80" save=${(name) => edit({ name })} /></${Screen}>`;
 }
 
-const INSIDE = { Amounts, Bill, Cash, Changes, Collect, Group, NewBill, People, Repay, Settle, Shop };
+const INSIDE = { Amounts, Bill, Cash, Changes, Collect, Group, NewBill, NewRefund, People, Repay, Settle, Shop };
 const FOR_FORMER_MEMBERS = { Cash, Changes, Repay, Settle };
 
 /** A screen of one group. */
@@ -172,11 +181,10 @@ function Inside(all) {
 
 export function Groups(all) {
   const { invitation, reference, start } = all;
-  const [at, setAt] = useState(() => (invitation ? { page: "Enter" } : billOf(reference) ? { ...billOf(reference), page: "Bill" } : start ?? { page: "List" }));
+  const at = billOf(reference) ? { ...billOf(reference), page: "Bill" } : start ?? { page: invitation ? "Enter" : "List" };
   useEffect(() => { tend(); }, []);
-  const open = (page, parts) => {
-    setAt({ page, invitation: undefined, ...parts });
-    scrollTo(0, 0);
-  };
+  // A page that was opened from a card or a link has no parent in the stack.
+  const isUp = (page) => page === "List" || (page === "Group" && at.page !== "List");
+  const open = (page, parts) => (isUp(page) ? replace : all.go)("Groups", { start: { page, ...parts } });
   return html`<${{ Enter, List }[at.page] ?? Inside} key="${at.page} ${at.id} ${at.billId}" ...${all} ...${at} open=${open} />`;
 }

@@ -4,6 +4,7 @@ import { html } from "/page/vendor/preact.js";
 import { Scanner } from "/page/codes.js";
 import { ask } from "/page/device.js";
 import { Held, isRunning, standing, useHolds } from "/page/groups/hold.js";
+import { RefundDetail } from "/page/groups/participants.js";
 import { Field, News, Screen, nameOf, payerNames, typed, useTrying } from "/page/groups/parts.js";
 import { view } from "/page/groups/store.js";
 import { accountOf, total } from "/page/groups/summary.js";
@@ -15,6 +16,9 @@ const SPLITS = ["equal", "exact", "items", "shares"];
 
 /** No sum is nothing: a bill then is what its items add up to. */
 const sumOf = (text, currency) => (text.trim() ? readSum(text, currency) : 0);
+
+/** The local day of a moment, as a date field has it. */
+const isoDate = (seconds) => new Date(seconds * 1000 - new Date(seconds * 1000).getTimezoneOffset() * 60_000).toISOString().slice(0, 10);
 
 export function NewBill({ id, group, own, balance: { currency }, edit, open }) {
   const [problem, trying] = useTrying();
@@ -117,6 +121,7 @@ export function Bill(all) {
   const remove = html`<button class="text" onClick=${() => open("Changes", { id, subject: billId })}>${say("g-changes")}</button>
     <button class="text" onClick=${trying(() => confirm(say("g-remove-bill-sure")) && change("remove").then(back))}>${say("g-remove-bill")}</button>`;
   if (isRunning(hold)) return html`<${Held} ...${all} hold=${hold} back=${back} remove=${remove} />`;
+  if (bill.is_refund) return html`<${RefundDetail} ...${all} problem=${problem} back=${back} remove=${remove} />`;
   const doing = (what) => trying(() => change(what));
   const people = bill.parts.filter((it) => it.minor > 0 || !group.members.find(({ id }) => id === it.member).is_gone);
   const amounts = (kind) => open("Amounts", { id, billId, kind });
@@ -148,6 +153,8 @@ export function Bill(all) {
     <ul>${people.map((part) => html`<${Part} key=${part.member} ...${parts} part=${part} />`)}</ul>
     ${mode === "exact" && html`${total(bill.items.map((it) => it.minor)) !== bill.minor && html`<p class="note problem">${say("g-scaled")}</p>`}${revise("exact")}`}
     <${CashShares} ...${all} ...${parts} />
+    <label><span class="small">${say("g-about-date")}</span><input type="date" name="date" min="2000-01-01" max="2099-12-31" value=${isoDate(bill.at)}
+      onChange=${trying(({ target }) => target.value && target.validity.valid && all.act({ date: { bill: billId, at: Date.parse(`${target.value}T12:00`) / 1000 } }))} /></label>
     <${Field} label=${say("g-about-note")} name="note" maxlength="500" value=${bill.note} save=${(note) => change({ note })} />
     ${!isShop && collect && html`<p class="soft small">${say("g-collect-why")}</p>${collect}`}
     <${News} ...${all} /><div class="links">${remove}</div></${Screen}>`;

@@ -4,7 +4,7 @@ import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { Screen, nameOf, payerNames, useTrying } from "/page/groups/parts.js";
 import { paymentWords } from "/page/groups/settle.js";
 import { history } from "/page/groups/store.js";
-import { money, say, shortDay } from "/page/words.js";
+import { date, money, say, shortDay } from "/page/words.js";
 
 /**
  * @typedef {import("./summary.js").ScreenProps} ScreenProps
@@ -25,6 +25,7 @@ function describe({ group, balance: { currency } }, key, values) {
   const amount = (/** @type {string} */ text) => money(Number(text), currency);
   if (field === "name") return line(say("g-name"));
   if (field === "title" || field === "note") return line(say(`g-about-${field}`));
+  if (field === "date") return line(say("g-about-date"), (it) => date(Number(it)));
   if (field === "sum") return line(say("g-about-sum"), amount);
   if (field === "to") return line(say("g-about-to"), (it) => payerNames(group, it, currency));
   if (field === "split") return `${say("g-about-split")}: ${say(`g-${values[1] || "equal"}`)}`;

@@ -4,7 +4,7 @@ import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { ask } from "/page/device.js";
 import { Screen, nameOf, useTrying } from "/page/groups/parts.js";
 import { act, note, recall } from "/page/groups/store.js";
-import { total } from "/page/groups/summary.js";
+import { isGuest, total } from "/page/groups/summary.js";
 import { why } from "/page/online.js";
 import { Gap, Seal, Sum } from "/page/parts.js";
 import { ReceiptLink } from "/page/receipts.js";
@@ -132,7 +132,8 @@ export function Collect(all) {
   const shares = sharesOf(group, bill);
   const to = bill.to.id ? nameOf(group, bill.to.id) : bill.to.name;
   const isOwed = shares.some((it) => it.from !== bill.to.device);
-  const hint = bill.disputes.length > 0 ? "g-choose-first" : bill.is_settling ? "g-settling" : !isOwed ? "g-nobody-owes" : !isReached(all) && "g-needs-bank";
+  const hint = bill.disputes.length > 0 ? "g-choose-first" : bill.is_settling ? "g-settling" : !isOwed ? "g-nobody-owes"
+    : [bill.to.device, ...shares.map((it) => it.from)].some((device) => isGuest({ device })) ? "g-guest-share" : !isReached(all) && "g-needs-bank";
   const collect = trying(async () => {
     // First: an answer may be lost, and then the bank is asked what became of it.
     await change("ask");

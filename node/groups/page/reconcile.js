@@ -6,6 +6,7 @@
 import { bankPayments } from "/page/credited.js";
 import { ask, phone } from "/page/device.js";
 import { reportHolds } from "/page/groups/hold.js";
+import { labelSettleUps } from "/page/groups/labels.js";
 import { publishNotices } from "/page/groups/notices.js";
 import { act, snapshots } from "/page/groups/store.js";
 import { accountOf, total } from "/page/groups/summary.js";
@@ -93,6 +94,7 @@ async function reconcile() {
   for (const it of groups) {
     await Promise.allSettled([recordPayments(it, payments), publishCode(it, bankNow(own)), reportHolds(it, own.online)]);
   }
+  if (own.online) await labelSettleUps(payments);
 }
 
 let isStarted = false;

@@ -115,9 +115,8 @@ export function Repay(props) {
     if (debt((await view(id)).summary, from, to) < minor) return;
     const memo = newMemo(from, to);
     if (account) {
-      const request = { request: memo.replace(" ", "-"), payee: payee.device, name: found.name, memo, currency };
-      const payment = draft(request, payee.device, minor, account);
-      return go("Online", { payment: { ...payment, order: { ...payment.order, memo } } });
+      const request = { request: memo.replace(" ", "-"), payee: payee.device, name: found.name, memo, note: memo, currency };
+      return go("Online", { payment: draft(request, payee.device, minor, account) });
     }
     const signed = await ask("/v1/payments", { uri: payee.code, amount_minor: minor, memo, again: true });
     const payment = await ask(`/v1/payments/${signed.id}`);

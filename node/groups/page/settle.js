@@ -2,7 +2,7 @@
 
 import { html } from "/page/vendor/preact.js";
 import { News, Screen, nameOf, useTrying } from "/page/groups/parts.js";
-import { accountOf, hasFailed, ownBalance } from "/page/groups/summary.js";
+import { accountOf, hasFailed, isGuest, ownBalance } from "/page/groups/summary.js";
 import { Seal, Sum } from "/page/parts.js";
 import { platform } from "/page/platform.js";
 import { money, say, shortDay } from "/page/words.js";
@@ -55,7 +55,7 @@ function Debt(props) {
       <span>${say(from === group.me ? "g-you-pay" : to === group.me ? "g-pays-you" : "g-pays", words)}</span><b class="much">${words.sum}</b></p>
     ${remindedAt && html`<p class="soft small" role="status">${say("g-reminded", { time: shortDay(remindedAt) })}</p>`}
     <div class="choices"><button class="or" onClick=${() => open("Cash", { id, from, to })}>${say("g-in-cash")}</button>
-      ${from === group.me && html`<button class="do" onClick=${() => open("Repay", { id, from, to })}>${say("g-pay-now")}</button>`}
+      ${from === group.me && !isGuest(accountOf(summary, to)) && html`<button class="do" onClick=${() => open("Repay", { id, from, to })}>${say("g-pay-now")}</button>`}
       ${to === group.me && html`<button class="or" onClick=${trying(remind)}>${say("g-remind")}</button>`}</div></div>`;
 }
 

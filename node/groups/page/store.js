@@ -134,6 +134,12 @@ export const edit = (id, edit) => alone(async () => {
   await keep({ ...record, edits: record.edits + 1 }, tell({ edit }).bytes);
 });
 
+/** Applies a change of src/participants.rs. */
+export const participate = (id, participate) => alone(async () => {
+  const record = await open(id);
+  await keep({ ...record, edits: record.edits + 1 }, tell({ participate }).bytes);
+});
+
 export const forget = (id) => alone(async () => {
   await table.write([], [id]);
   noteBills(id, []);

@@ -8,7 +8,8 @@
  * @typedef {Record<string, number>} Amounts Minor units, by member.
  * @typedef {{ attempt: number, state: string, to_device?: string, shares: { from: string, has_declined: boolean }[] }} Hold
  * @typedef {{ id: string, reference: string, title: string, at: number, minor: number, is_asked: boolean, is_disputed: boolean,
- *   is_settling: boolean, payers: Amounts, net: Amounts, due: Amounts, hold: Hold | null }} Expense
+ *   is_settling: boolean, is_refund: boolean, late_joiners: string[],
+ *   payers: Amounts, net: Amounts, due: Amounts, hold: Hold | null }} Expense
  * @typedef {{ id: string, from: string, to: string, by: string, minor: number, at: number, bill: string | null, state: string,
  *   is_cash: boolean, counts: boolean, is_suspect: boolean }} Payment
  * @typedef {{ accounts: Account[], transfers: Transfer[], bills: Expense[], payments: Payment[],
@@ -33,3 +34,6 @@ export const total = (amounts) => amounts.reduce((sum, it) => sum + it, 0);
 
 /** @type {(hold: Hold | null) => boolean} */
 export const hasFailed = (hold) => ["declined", "withdrawn", "expired"].includes(hold?.state ?? "");
+
+/** @type {(member?: { device: string }) => boolean} Whether this is a friend without an account. */
+export const isGuest = (member) => Boolean(member?.device.startsWith("guest:"));

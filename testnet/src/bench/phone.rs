@@ -216,7 +216,7 @@ fn accepted(payer: &Window<'_>, payee: &Window<'_>) -> Result<u64> {
     let (codes, rows) = (&shown["codes"], &shown["rows"]);
     ensure!(codes.as_array().is_some_and(|codes| !codes.is_empty()), "there is no code to show");
     let heard = payee.run(&format!(
-        "return Promise.all([import('/page/device.js'), import('/page/vendor/qr-decode.js')]).then(async ([{{ ask }}, qr]) => {{
+        "return Promise.all([import('/page/device.js'), import('/page/scan.js').then((it) => it.loadDecoder())]).then(async ([{{ ask }}, qr]) => {{
             const pictures = {rows}.map((rows) => {{
                 const size = rows.length * 8, data = new Uint8ClampedArray(size * size * 4);
                 for (let y = 0; y < size; y++) for (let x = 0; x < size; x++) {{
@@ -228,7 +228,7 @@ fn accepted(payer: &Window<'_>, payee: &Window<'_>) -> Result<u64> {
             let read = 0;
             for (const picture of pictures) {{
                 read += 1;
-                if ((await ask('/v1/codes', {{ text: qr.default(picture) }})).payment) break;
+                if ((await ask('/v1/codes', {{ text: await qr.decodePixels(picture) }})).payment) break;
             }}
             return {{ ms: performance.now() - began, read }};
         }})"

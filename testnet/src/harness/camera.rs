@@ -20,12 +20,56 @@ const GREY: u8 = 128;
 /// # Errors
 /// When a code is too long, or the file cannot be written.
 pub fn film(path: &Path, codes: &[&str]) -> Result<()> {
+    let shots = codes.iter().map(|code| picture(code)).collect::<Result<Vec<_>>>()?;
+    write(path, shots)
+}
+
+/// Like [`film`], through a cheap lens: tilted, out of focus, with low contrast and sensor noise.
+///
+/// # Errors
+/// As for [`film`].
+pub fn film_blurred(path: &Path, codes: &[&str]) -> Result<()> {
+    let mut shots = Vec::new();
+    for tilt in [-0.12, 0.05, 0.15] {
+        for code in codes {
+            shots.push(degrade(&picture(code)?, tilt));
+        }
+    }
+    write(path, shots)
+}
+
+/// Shrinks a picture to three quarters, turns it by `tilt` radians, and blurs it by about 1.4 pixels.
+#[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss, clippy::cast_precision_loss)] // Pixels.
+fn degrade(sharp: &[u8], tilt: f32) -> Vec<u8> {
+    let (width, height) = SIZE;
+    let centre = (width as f32 / 2.0, height as f32 / 2.0);
+    let sample = |at: usize| {
+        let (x, y) = ((at % width) as f32 - centre.0, (at / width) as f32 - centre.1);
+        let scale = (1.0 + tilt * y / 1_500.0) / 0.75;
+        let column = (x * tilt.cos() - y * tilt.sin()) * scale + centre.0;
+        let row = (x * tilt.sin() + y * tilt.cos()) * scale + centre.1;
+        let (column, row) = ((column as usize).min(width - 1), (row as usize).min(height - 1));
+        f32::from(sharp[row * width + column])
+    };
+    let mut pixels: Vec<f32> = (0..sharp.len()).map(sample).collect();
+    for stride in [1, width].repeat(4) {
+        let last = pixels.len() - 1;
+        let beside =
+            |at: usize| pixels[at.saturating_sub(stride)] + pixels[(at + stride).min(last)];
+        pixels = (0..=last).map(|at| (beside(at) + 2.0 * pixels[at]) / 4.0).collect();
+    }
+    let mut noise = vec![0; pixels.len()];
+    blake3::Hasher::new().update(&tilt.to_le_bytes()).finalize_xof().fill(&mut noise);
+    let noisy = pixels.into_iter().zip(noise);
+    noisy.map(|(pixel, noise)| (pixel * 0.9 + f32::from(noise % 14) + 10.0) as u8).collect()
+}
+
+fn write(path: &Path, shots: Vec<Vec<u8>>) -> Result<()> {
     let failed = || format!("cannot write {}", path.display());
     let mut file = BufWriter::new(File::create(path).with_context(failed)?);
     let (width, height) = SIZE;
     writeln!(file, "YUV4MPEG2 W{width} H{height} F30:1 Ip A1:1 C420jpeg").with_context(failed)?;
     let wall = vec![GREY; width * height];
-    let shots = codes.iter().map(|code| picture(code)).collect::<Result<Vec<_>>>()?;
     let shots = if shots.is_empty() { vec![wall] } else { shots };
     for shot in &shots {
         for _ in 0..PICTURES {

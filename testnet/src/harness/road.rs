@@ -65,6 +65,6 @@ impl Road {
 
     /// Opens it again.
     pub fn reopen(&self) {
-        *self.held() = Some(Vec::new());
+        self.held().get_or_insert_default();
     }
 }

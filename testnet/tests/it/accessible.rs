@@ -90,6 +90,7 @@ fn axe_finds_nothing_on_any_screen() {
         judge.look(&ravi, "invited");
         bank.join(&ravi, |window| judge.look(window, "digits")).unwrap();
         let asha = bank.welcome(&driver, &names[1], dark).unwrap();
+        crate::phones::mostly_pays(&asha);
         if dark {
             ravi.press("हिन्दी").unwrap();
             ravi.sees("पैसे लें").unwrap();
@@ -127,6 +128,7 @@ fn axe_finds_nothing_on_any_screen() {
         asha.sees("Open it at your bank").unwrap();
         judge.look(&asha, "account");
         asha.press("Back").unwrap();
+        asha.press("Back").unwrap();
         ravi.press("Next customer").unwrap();
         let screens = [("today", "evening"), ("All payments", "sales"), ("lunch", "a payment")];
         for (button, screen) in screens.into_iter().chain([("Give it back", "refund")]) {
@@ -160,7 +162,7 @@ fn axe_finds_nothing_on_any_screen() {
         asha.sees("●●●").unwrap();
         asha.press("Done").unwrap();
         asha.press("Pay somebody").unwrap();
-        asha.press("People you pay again").unwrap();
+        asha.press("Saved payees").unwrap();
         judge.look(&asha, "people");
         asha.press("✎").unwrap();
         judge.look(&asha, "person");

@@ -66,7 +66,7 @@ fn a_phone_opens_the_counter_by_its_own_key() {
     asha.press("Open it at your bank").unwrap();
     asha.sees("Your bank cannot be reached now").unwrap();
     asha.press("Back").unwrap();
-    open_account(&asha);
+    asha.press("Your account").unwrap();
     asha.sees("Your bank cannot be reached now").unwrap();
     asha.press("Back").unwrap();
     road.reopen();
@@ -78,7 +78,7 @@ fn a_phone_opens_the_counter_by_its_own_key() {
     let end = format!("/v1/holders/{}/end", added["holder"].as_str().unwrap());
     let _ended: Value = bank.client().post(&end, &json!({})).unwrap();
     let comes = || {
-        open_account(&asha);
+        asha.press("Your account")?;
         asha.until(
             || {
                 Ok(["Open it", "cannot be reached"]
@@ -177,7 +177,7 @@ fn what_is_above_the_limit_is_paid_from_the_account() {
     asha.sees("●●●").unwrap();
     road.reopen();
     ravi.sees("Asha has paid ₹1,500 for a sale that you cancelled").unwrap();
-    for button in ["Look", "Give it back", "Give ₹1,500 back", "Done"] {
+    for button in ["Give it back", "Give ₹1,500 back", "Done"] {
         ravi.press(button).unwrap();
     }
     assert_eq!([held(&bank, shop), held(&bank, "Asha")], [700_000, 300_000]);
@@ -273,7 +273,7 @@ fn a_lost_answer_makes_nobody_pay_twice() {
     asha.press("Pay ₹1,200 from your account").unwrap();
     // The bank's list has a sale in a moment.
     let is_over =
-        || Ok(["No answer yet", "●●●"].iter().any(|it| asha.text().unwrap().contains(it)));
+        || Ok(["Not confirmed yet", "●●●"].iter().any(|it| asha.text().unwrap().contains(it)));
     asha.until(is_over, "a lost answer").unwrap();
     ravi.sees("from Asha").unwrap();
     ravi.press("Next customer").unwrap();
@@ -287,14 +287,14 @@ fn a_lost_answer_makes_nobody_pay_twice() {
     scan(&asha, &code);
     asha.write("input[inputmode]", "1100").unwrap();
     asha.press("Pay ₹1,100 from your account").unwrap();
-    asha.sees("No answer yet").unwrap();
+    asha.sees("Not confirmed yet").unwrap();
     keep(&asha, "no-answer");
     // The page is closed, and the same code scanned again.
     asha.run("location.reload()").unwrap();
-    asha.sees("your bank has not answered yet").unwrap();
+    asha.sees("not confirmed yet").unwrap();
     keep(&asha, "no-answer-home");
     scan(&asha, &code);
-    asha.sees("You have paid ₹1,100 to Ravi's Tea, and there is no answer yet").unwrap();
+    asha.sees("You have already sent ₹1,100 to Ravi's Tea").unwrap();
     ask_again(&asha);
     asha.press("Done").unwrap();
     asha.sees("₹1,000 until").unwrap();

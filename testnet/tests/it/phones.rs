@@ -8,7 +8,9 @@ mod dead_ends;
 mod external;
 mod family;
 mod groups;
+mod handover;
 mod moments;
+mod navigation;
 mod notify;
 mod orders;
 mod receipts;
@@ -20,7 +22,7 @@ mod vouchers;
 
 use crate::until;
 use hundi_testnet::harness::browser::{Driver, INSECURE, Window};
-use hundi_testnet::harness::camera::film;
+use hundi_testnet::harness::camera::{film, film_blurred};
 use hundi_testnet::harness::counter::{Counter, PHONE};
 use hundi_testnet::harness::road::Road;
 use serde_json::{Value, json};
@@ -32,6 +34,15 @@ pub(crate) fn keep(window: &Window<'_>, name: &str) {
     if let Some(dir) = std::env::var_os("PICTURES") {
         window.picture(None, &Path::new(&dir).join(format!("people-{name}.png"))).unwrap();
     }
+}
+
+/// Gives a phone the payer's home screen. The harness joins every phone as a seller.
+pub(crate) fn mostly_pays(phone: &Window<'_>) {
+    phone.press("More").unwrap();
+    phone.sees("What will this phone mostly do?").unwrap();
+    phone.run("document.querySelector('input[name=first]').click()").unwrap();
+    phone.press("Back").unwrap();
+    phone.sees("To a number").unwrap();
 }
 
 /// Types a sum and shows its code; returns the code as a camera sees it.
@@ -121,7 +132,7 @@ fn two_pages_join_and_pay_with_and_without_their_bank() {
     }
     ask(&ravi, "70", "lunch", &code);
     pay(&asha, &code, "Pay ₹70");
-    asha.sees("it scans your screen").unwrap();
+    asha.sees("Do not pay again").unwrap();
     keep(&asha, "payment-code");
     ravi.press("Scan their screen").unwrap();
     paste(&ravi, &copied(&asha));
@@ -154,7 +165,7 @@ fn one_of_the_two_phones_has_a_network() {
     roads[1].close();
     ask(&ravi, "40", "chai", &code);
     pay(&asha, &code, "Pay ₹40");
-    asha.sees("it scans your screen").unwrap();
+    asha.sees("Do not pay again").unwrap();
     ravi.press("Scan their screen").unwrap();
     paste(&ravi, &copied(&asha));
     ravi.sees("from Asha").unwrap();
@@ -168,10 +179,10 @@ fn one_of_the_two_phones_has_a_network() {
 
     // The customer has one: the bank has paid before the shop hears of it.
     roads[0].close();
+    ravi.sees("No network").unwrap();
     ask(&ravi, "15", "bun", &code);
     pay(&asha, &code, "Pay ₹15");
     asha.sees("●●●").unwrap();
-    asha.press("Show that code again").unwrap();
     ravi.press("Scan their screen").unwrap();
     paste(&ravi, &copied(&asha));
     ravi.sees("₹15").unwrap();
@@ -179,7 +190,7 @@ fn one_of_the_two_phones_has_a_network() {
     keep(&ravi, "word-of-the-bank");
 }
 
-/// Both phones look through their cameras; nothing else is between them.
+/// Both phones look through cheap cameras; nothing else is between them.
 #[test]
 #[ignore = "browser: needs chromium, page"]
 fn two_cameras_are_all_that_a_payment_needs() {
@@ -199,12 +210,12 @@ fn two_cameras_are_all_that_a_payment_needs() {
     ravi.press("Copy it as a link").unwrap();
     ravi.sees("Copied").unwrap();
     let link = ravi.run("return window.copied").unwrap();
-    film(&films[1], &[link.as_str().unwrap()]).unwrap();
+    film_blurred(&films[1], &[link.as_str().unwrap()]).unwrap();
     asha.press("Pay somebody").unwrap();
     asha.press("Pay ₹45").unwrap();
-    asha.sees("it scans your screen").unwrap();
+    asha.sees("Do not pay again").unwrap();
     let shown = copied(&asha);
-    film(&films[0], &shown.lines().collect::<Vec<_>>()).unwrap();
+    film_blurred(&films[0], &shown.lines().collect::<Vec<_>>()).unwrap();
     ravi.press("Scan their screen").unwrap();
     ravi.sees("from Asha").unwrap();
     ravi.sees("Checked on this device").unwrap();
@@ -233,11 +244,11 @@ fn a_code_that_nobody_scanned_makes_nobody_pay_twice() {
     ask(&ravi, "70", "lunch", &code);
     asha.press("Pay somebody").unwrap();
     asha.write("input[type=file]", code.to_str().unwrap()).unwrap();
-    asha.sees("there is no answer yet").unwrap();
+    asha.sees("You have already sent").unwrap();
     keep(&asha, "missed-dark");
     asha.press("This is another purchase").unwrap();
     asha.press("Pay ₹70").unwrap();
-    asha.sees("it scans your screen").unwrap();
+    asha.sees("Do not pay again").unwrap();
     ravi.press("Scan their screen").unwrap();
     let seen = copied(&asha);
     paste(&ravi, &seen);
@@ -254,30 +265,21 @@ fn a_code_that_nobody_scanned_makes_nobody_pay_twice() {
     ravi.sees("Hold this to").unwrap();
     ravi.press("Cancel").unwrap();
 
-    // The first one turns up after all. It is refused, and the payer hears of it.
+    // The first one turns up after all. The shop is asked, and gives it back.
     ravi.press("Pay somebody").unwrap();
     paste(&ravi, &unseen);
-    ravi.sees("Nothing was paid").unwrap();
-    ravi.sees("Show this to their phone").unwrap();
-    keep(&ravi, "refused");
-    let refusal = copied(&ravi);
-    asha.press("Done").unwrap();
-    asha.press("Pay somebody").unwrap();
-    paste(&asha, &refusal);
-    asha.sees("Nothing was paid").unwrap();
-
-    // The bank pays one of the two.
+    ravi.press("Next customer").unwrap();
+    ravi.sees("Asha has paid ₹70 for a sale that you cancelled").unwrap();
     bank.reopen().unwrap();
-    asha.press("Done").unwrap();
-    asha.press("All payments").unwrap();
-    asha.sees("●●●").unwrap();
+    ravi.sees("You have").unwrap();
+    ravi.press("Give it back").unwrap();
+    ravi.press("Give ₹70 back").unwrap();
     let held = |name: &str| {
         let accounts: Value = bank.client().get("/v1/accounts").unwrap();
         let rows = accounts["accounts"].as_array().unwrap();
         let row = rows.iter().find(|row| row["name"] == name).unwrap();
         row["balance_minor"].as_u64().unwrap() + row["reserved_minor"].as_u64().unwrap()
     };
-    // Until it hears of the refusal it has paid both.
     let is_one = || [held("Ravi's Tea"), held("Asha")] == [507_000, 493_000];
     until("one of the two is paid", is_one);
 }
@@ -345,7 +347,7 @@ fn a_lost_phone_is_reported_from_the_next_one() {
     new.sees("₹500 until").unwrap();
     // Whom the old one paid again is there, and gets another name.
     new.press("Pay somebody").unwrap();
-    new.press("People you pay again").unwrap();
+    new.press("Saved payees").unwrap();
     new.press("✎").unwrap();
     new.write("input[maxlength]", ", tea").unwrap();
     keep(&new, "person");
@@ -458,6 +460,7 @@ fn what_is_given_back_is_no_income() {
     let ravi = bank.welcome(&driver, "Ravi's Tea", false).unwrap();
     crate::set_midday_zone(&ravi);
     let asha = bank.welcome(&driver, "Asha", false).unwrap();
+    mostly_pays(&asha);
     let code = bank.dir().join("code.png");
     for sum in ["30", "12"] {
         ask(&ravi, sum, "chai", &code);

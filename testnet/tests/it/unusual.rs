@@ -143,7 +143,7 @@ fn a_copied_phone_pays_twice_and_everybody_hears_of_it() {
     for (shop, payer) in shops.iter().zip([&asha, &copy]) {
         ask(shop, "400", "", &code);
         pay(payer, &code, "Pay ₹400");
-        payer.sees("it scans your screen").unwrap();
+        payer.sees("Do not pay again").unwrap();
         shop.press("Scan their screen").unwrap();
         paste(shop, &copied(payer));
         shop.sees("Checked on this device").unwrap();
@@ -232,7 +232,7 @@ fn a_wall_without_an_answer_is_not_paid_twice_by_mistake() {
     asha.press("Pay ₹30").unwrap();
     asha.press("Done").unwrap();
     scan();
-    asha.sees("You have paid ₹30 to Ravi's Tea, and there is no answer yet").unwrap();
+    asha.sees("You have already sent ₹30 to Ravi's Tea").unwrap();
     asha.press("Show that code again").unwrap();
     let paid = copied(&asha);
     ravi.press("Scan their screen").unwrap();
@@ -333,7 +333,7 @@ fn an_answer_moves_nothing_under_a_finger() {
     asha.run("localStorage.setItem('first-screen', 'types')").unwrap();
     bank.close().unwrap();
     pay("30");
-    asha.sees("no answer yet").unwrap();
+    asha.sees("Do not pay again").unwrap();
     let keys = || asha.run("return document.querySelector('.keys').getBoundingClientRect().top");
     let before = keys().unwrap();
     bank.reopen().unwrap();
@@ -344,7 +344,7 @@ fn an_answer_moves_nothing_under_a_finger() {
     bank.close().unwrap();
     pay("20");
     scan();
-    asha.sees("You have paid ₹20 to Ravi's Tea, and there is no answer yet").unwrap();
+    asha.sees("You have already sent ₹20 to Ravi's Tea").unwrap();
     bank.reopen().unwrap();
     asha.sees("and they have it now").unwrap();
     keep(&asha, "missed-arrived");

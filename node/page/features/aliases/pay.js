@@ -5,54 +5,56 @@ import { Problem, orderIn } from "/page/codes.js";
 import { familyFeature } from "/page/family.js";
 import { findPayee, useRequest } from "/page/features/aliases/api.js";
 import { Field, FormScreen } from "/page/features/aliases/fields.js";
+import { back, replace, useKept } from "/page/navigation.js";
 import { newKey } from "/page/once.js";
 import { atCounter, unanswered } from "/page/online.js";
-import { Back, Bar, Dock, Gap, Seal } from "/page/parts.js";
+import { Back, Bar, Dock, Gap } from "/page/parts.js";
 import { Have, Missed, Sign } from "/page/pay.js";
 import { bankNow } from "/page/payment.js";
 import { spendable } from "/page/purse.js";
-import { isForeignCode } from "/page/rails.js";
+import { foreignCodeIn, isUpiId, offer } from "/page/rails.js";
 import { Slip } from "/page/slip.js";
 import { where } from "/page/where.js";
 import { money, readSum, say, sign } from "/page/words.js";
 
 /** @import { Payee, ScreenProps } from "./api.js" */
 /** @typedef {{ account: string, name: string }} Contact */
+/** @typedef {{ sum?: string, memo?: string }} Typed Was entered on the keypad before. */
 
 const ALIAS_LINK = /pay=(@|%40)/i;
 /** A phone's payment code. It has its own screen, which also works offline. */
 const PAYMENT_CODE = /(pay=|hundi:)[\w:-]{40}/i;
 
+const paysCodes = () => offer?.rails.some(({ tariffs }) => tariffs.some((it) => it.service === "qr" && it.currency === "INR"));
+
 /** @param {string} text */
 const fold = (text) => text.trim().toLowerCase().normalize();
 
-/** @param {ScreenProps & { who?: string }} props `who` was scanned, pasted or partly typed on the previous screen. */
-export function PayTo({ who: initial = "", own, go }) {
-  const [who, setWho] = useState(initial);
-  const [contacts, setContacts] = useState([]);
+/**
+ * @param {ScreenProps & { who?: string, name?: string, typed?: Typed }} props `who` was scanned, pasted or partly typed on the
+ *   previous screen. With a `name`, it is somebody who was paid before.
+ */
+export function PayTo({ who: initial = "", name, typed, go }) {
+  const [who, setWho] = useKept("who", initial);
   const { isBusy, problem, run } = useRequest();
+  const isAutomatic = Boolean(name) || ALIAS_LINK.test(initial);
   const find = (/** @type {string} */ text) => {
-    if (PAYMENT_CODE.test(text) || orderIn(text) || isForeignCode(text)) go("Pay", { scanned: text });
-    else run(findPayee(text), (payee) => go("ConfirmPayee", { payee, who: text }));
+    if (isUpiId(text)) go("ForeignCode", { code: text.trim(), values: typed?.sum && { amount: typed.sum } });
+    else if (PAYMENT_CODE.test(text) || orderIn(text) || foreignCodeIn(text)) go("Pay", { scanned: text, typed });
+    else run(findPayee(text), (payee) => (isAutomatic ? replace : go)("ConfirmPayee", { payee, who: name ?? text, typed }));
   };
-  const isLink = ALIAS_LINK.test(initial);
-  useLayoutEffect(() => { if (!isLink) document.querySelector("input")?.focus(); }, []);
-  useEffect(() => { if (isLink) find(initial); }, []);
-  useEffect(() => { if (!isLink) atCounter("/v1/contacts").then((all) => setContacts(all.contacts), () => {}); }, [own?.online]);
-  const remove = (/** @type {Contact} */ { account, name }) => {
-    if (confirm(`${say("alias-forget", { name })}?`)) run(atCounter("/v1/contacts/remove", { account }), (all) => setContacts(all.contacts));
-  };
-  const row = (/** @type {Contact} */ contact) => html`<li>
-    <button type="button" disabled=${isBusy} onClick=${() => find(contact.account)}>
-      <${Seal} name=${contact.name} /><span class="who">${contact.name}</span></button>
-    <button type="button" aria-label=${say("alias-forget", contact)} onClick=${() => remove(contact)}>✕</button></li>`;
-  const matching = contacts.filter((/** @type {Contact} */ it) => fold(it.name).includes(fold(who)));
+  useLayoutEffect(() => { if (!isAutomatic) document.querySelector("input")?.focus(); }, []);
+  useEffect(() => { if (isAutomatic) find(initial); }, []);
+  const backButton = html`<button type="button" class="or" onClick=${back}>${say("back")}</button>`;
+  if (name) {
+    return html`<section class="screen" aria-busy=${!problem}><${Bar} title=${say("pay-it")} />
+      <div class="middle"><p class="name">${name}</p><${Problem} text=${problem} /></div>
+      <${Dock}>${backButton}${problem ? html`<button class="do" onClick=${() => replace("Pay", { typed })}>${say("scan")}</button>` : html`<${Gap} />`}</${Dock}></section>`;
+  }
   return html`<${FormScreen} submit=${() => find(who)}><${Bar} title=${say("pay")} />
-    <div class="body grows"><${Field} name="who" label=${say("alias-who")} placeholder="@asha.tea" value=${who} set=${setWho} />
-      ${problem ? html`<${Problem} text=${problem} />` : html`<p class="soft small">${say("alias-find-why")}</p>`}
-      ${matching.length > 0 && html`<div><h2>${say("people")}</h2><ul class="people">${matching.map(row)}</ul></div>`}</div>
-    <${Dock}><button type="button" class="or" onClick=${() => go("Pay")}>${say("back")}</button>
-      <button class="do" disabled=${isBusy}>${say("alias-find")}</button></${Dock}></${FormScreen}>`;
+    <div class="body grows"><${Field} name="who" label=${say(paysCodes() ? "alias-who-upi" : "alias-who")} value=${who} set=${setWho} />
+      ${problem ? html`<${Problem} text=${problem} />` : html`<p class="soft small">${say("alias-find-why")}</p>`}</div>
+    <${Dock}>${backButton}<button class="do" disabled=${isBusy}>${say("alias-find")}</button></${Dock}></${FormScreen}>`;
 }
 
 /**
@@ -87,12 +89,12 @@ async function saveContact({ account, name }) {
   await atCounter("/v1/contacts", { who: account, name: free });
 }
 
-/** @param {ScreenProps & { payee: Payee, who: string }} props */
-export function ConfirmPayee({ payee, who, ...wallet }) {
+/** @param {ScreenProps & { payee: Payee, who: string, typed?: Typed }} props */
+export function ConfirmPayee({ payee, who, typed, ...wallet }) {
   const { own, account, balance, go } = wallet;
   const { name, currency } = payee;
-  const [amount, setAmount] = useState("");
-  const [memo, setMemo] = useState("");
+  const [amount, setAmount] = useState(typed?.sum ?? "");
+  const [memo, setMemo] = useState(typed?.memo ?? "");
   const [problem, setProblem] = useState("");
   const [isSaved, setSaved] = useState(false);
   const saving = useRequest();
@@ -108,7 +110,7 @@ export function ConfirmPayee({ payee, who, ...wallet }) {
     const details = { amount_minor: minor, memo: memo.trim() };
     // Pay the result of the look-up: a typed number or name could belong to somebody else by now.
     const order = { ...details, from: account.account, to: payee.account, place: payee.asks_place ? await where() : undefined };
-    const row = { name, currency, time: Math.floor(bankNow(own)), returned_minor: 0, direction: "out", kind: "payment", state: "signed" };
+    const row = { name, to: payee.account, currency, time: Math.floor(bankNow(own)), returned_minor: 0, direction: "out", kind: "payment", state: "signed" };
     return { ...details, ...row, key, order };
   };
   const pay = async () => go("Online", { payment: await draft() });

@@ -6,6 +6,7 @@ import { useRequest } from "/page/features/aliases/api.js";
 import { Field, FormScreen } from "/page/features/aliases/fields.js";
 import { tariffs } from "/page/features/external/activity.js";
 import { explain, request, unanswered } from "/page/features/external/api.js";
+import { back, replace, useKept } from "/page/navigation.js";
 import { Back, Bar, Dock, Gap, Sum } from "/page/parts.js";
 import { Have, Missed } from "/page/pay.js";
 import { refreshRails } from "/page/rails.js";
@@ -18,7 +19,7 @@ import { decimals, money, readSum, say, sign } from "/page/words.js";
 
 /** What names an EMVCo code's scheme without the bank. */
 const SCHEMES = Object.entries({
-  UPI: /^upi:/i, DuitNow: /A000000615/, PayNow: /SG\.PAYNOW/i, "Bharat QR": /A000000524/, PromptPay: /A000000677/, QRIS: /ID\.CO\.QRIS/i, Pix: /br\.gov\.bcb\.pix/i,
+  UPI: /^upi:|^[\w.-]+@/i, DuitNow: /A000000615/, PayNow: /SG\.PAYNOW/i, "Bharat QR": /A000000524/, PromptPay: /A000000677/, QRIS: /ID\.CO\.QRIS/i, Pix: /br\.gov\.bcb\.pix/i,
 });
 
 /** @param {ScreenProps} wallet Returns why the bank cannot be asked, if so. */
@@ -44,7 +45,7 @@ function useLoaded(account, load) {
  * @returns {[Values, (name: string) => { name: string, value: string, set: (value: string) => void }]} The values, and a field's props.
  */
 function useValues({ route }) {
-  const [values, setValues] = useState(route.values ?? {});
+  const [values, setValues] = useKept("values", route.values || {});
   return [values, (name) => ({ name, value: values[name] ?? "", set: (value) => setValues((/** @type {Values} */ all) => ({ ...all, [name]: value })) })];
 }
 
@@ -76,7 +77,7 @@ function QuoteForm({ wallet, type, values, query, obstacle, retry, isReady, isAu
     const body = { type, account: account.account, ...query() };
     return { query: body, quote: await request("/v1/quotes", body), form: !isAutomatic && { screen: route.screen, code: route.code, values } };
   };
-  const submit = () => canSubmit && run(getQuote(), (props) => go("ExternalConfirm", props));
+  const submit = () => canSubmit && run(getQuote(), (props) => (isAutomatic ? replace : go)("ExternalConfirm", props));
   useEffect(() => { if (isAutomatic) submit(); }, [isAutomatic, canSubmit]);
   if (silent) {
     const { total_minor: minor, currency, to_name: name } = silent.quote;
@@ -88,7 +89,7 @@ function QuoteForm({ wallet, type, values, query, obstacle, retry, isReady, isAu
   return html`<${FormScreen} submit=${submit}><${Bar} title=${say(`ext-do-${type}`)}><${Have} account=${account} balance=${balance} /></${Bar}>
     <div class="body grows ext">${children}<${Problem} text=${obstacle || problem} />
       ${!isReady && !obstacle && html`<p class="soft" role="status">${say("feature-loading")}</p>`}</div>
-    <${Dock}><button type="button" class="or" onClick=${() => go("Home")}>${say("back")}</button>${action}</${Dock}></${FormScreen}>`;
+    <${Dock}><button type="button" class="or" onClick=${back}>${say("back")}</button>${action}</${Dock}></${FormScreen}>`;
 }
 
 /**

@@ -5,7 +5,7 @@ import { Problem } from "/page/codes.js";
 import { isInbound, standing } from "/page/features/external/activity.js";
 import { isOpen, payments, railTitle, update } from "/page/features/external/api.js";
 import { RESUME } from "/page/lazy.js";
-import { Back, Bar, Dock, Small, Sum } from "/page/parts.js";
+import { Back, Bar, Dock, ReportLink, Small, Sum } from "/page/parts.js";
 import { useShare } from "/page/picture.js";
 import { platform } from "/page/platform.js";
 import { Slip } from "/page/slip.js";
@@ -97,6 +97,8 @@ export function ExternalReceipt({ id, isFresh, own, account, balance, go }) {
         ${!sure && html`<p>${reason} ${text} ${canPay && expires && say("ext-pay-by", { time: clock(expires) })}</p>`}</div>
       <${Problem} text=${problem || (payment.checkout_url && !checkout && say("ext-unsafe-checkout"))} />
       ${isWaiting && !account && html`<p class="soft small">${say("ext-stale")}</p>`}<${Rows} rows=${rows} /></${Slip}>
+    <div class="links"><${ReportLink} go=${go}
+      payment=${{ ...payment, name, time: created, direction: isInbound(payment) ? "in" : "out" }} /></div>
     <${Dock}>${canPay ? html`<${Back} go=${go} text=${say("later")} /><a class="do" href=${checkout} rel="noreferrer" target=${platform.isLoopback ? "_blank" : undefined}>${say("ext-to-checkout")}</a>`
       : html`<${Small} icon="share" text=${say("receipt")} onClick=${shareReceipt} /><${Back} kind="do" go=${go} text=${say("done")} />`}</${Dock}></section>`;
 }

@@ -21,9 +21,14 @@ const NEWS_MAX = 2;
 /** @param {{ amount_minor: number, currency: string }} it */
 const sum = (it) => money(it.amount_minor, it.currency);
 
+/** @param {Notice} notice Whether it tells of a blocked payment for which approval was then requested. */
+const isOverridden = ({ what, mandate, amount_minor: minor, at }) => what === "family-refused"
+  && family().approvals.some((it) => it.mandate === mandate && it.amount_minor === minor && it.created_at >= at);
+
 /** Unread notices, except those of invitations and approvals, which have their own cards. */
 const unreadNotices = () =>
-  family().notices.filter((it) => /paid|refused|violated|digest/.test(it.what) && !localStorage.getItem(READ)?.includes(it.id));
+  family().notices.filter((it) => /paid|refused|violated|digest/.test(it.what) && !isOverridden(it)
+    && !localStorage.getItem(READ)?.includes(it.id));
 
 /** @param {string} [mandate] Marks this mandate's notices as read or, without one, the digest's. */
 export function markRead(mandate) {

@@ -7,6 +7,7 @@ import { change, pathOf, useAction, useRead } from "/page/features/family/model.
 import { Picker } from "/page/features/family/picker.js";
 import { describe } from "/page/features/family/rules.js";
 import { unlock } from "/page/lock.js";
+import { useBackStep } from "/page/navigation.js";
 import { Bar, Dock, Icon } from "/page/parts.js";
 import { decimals, readSum, say, sign } from "/page/words.js";
 
@@ -38,6 +39,7 @@ export function FamilyRules({ mandate, account, list, go }) {
   const { isBusy, problem, run, clear } = useAction();
   /** @param {Partial<Policy>} rules */
   const set = (rules) => setPolicy((/** @type {Policy} */ before) => ({ ...before, ...rules }));
+  useBackStep(isPicking, () => setPicking(false));
   if (isPicking) {
     /** @param {import("./model.js").Party} payee */
     const picked = (payee) => {

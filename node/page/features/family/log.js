@@ -35,7 +35,10 @@ function Line({ entry: { type, at, amount_minor: minor, payee, approval, code, p
  * @param {Entry[]} entries Newest first.
  */
 function mergeApprovals(entries) {
-  const known = entries.filter((it) => has(`family-log-${it.type}`));
+  /** @type {(entry: Entry, index: number) => boolean} A refusal that the next entry asked to override is a step of that approval. */
+  const isOverridden = ({ type, amount_minor: minor }, index) =>
+    type === "refused" && Boolean(entries[index - 1]?.approval) && entries[index - 1].amount_minor === minor;
+  const known = entries.filter((it, index) => has(`family-log-${it.type}`) && !isOverridden(it, index));
   return known.flatMap((entry) => {
     const steps = entry.approval ? known.filter((it) => it.approval === entry.approval) : [entry];
     return entry === steps[0] ? [{ ...entry, code: steps.find((it) => it.code)?.code }] : [];

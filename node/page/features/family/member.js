@@ -1,10 +1,10 @@
 // One delegation or guardianship: its rules, and accepting, suspending, resuming and revoking it.
 
-import { html } from "/page/vendor/preact.js";
+import { html, useEffect } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
-import { offlineFeature } from "/page/family.js";
+import { offlineFeature, refreshFamily } from "/page/family.js";
 import { openLock } from "/page/features/family/lock.js";
-import { change, findMandate, isInForce, otherName, pathOf, useAction } from "/page/features/family/model.js";
+import { change, findMandate, isInForce, leftToday, otherName, pathOf, useAction } from "/page/features/family/model.js";
 import { Rules } from "/page/features/family/rules.js";
 import { unlock } from "/page/lock.js";
 import { Back, Bar, Dock, Seal } from "/page/parts.js";
@@ -13,7 +13,8 @@ import { money, say } from "/page/words.js";
 /** @typedef {import("./model.js").Mandate} Mandate */
 
 /** @param {{ mandate: Mandate }} props */
-function Today({ mandate: { spent_today_minor: spent, left_today_minor: left, currency } }) {
+function Today({ mandate }) {
+  const [{ spent_today_minor: spent, currency }, left] = [mandate, leftToday(mandate)];
   return html`<div><p class="head"><b>${say("family-state-active", { sum: money(spent, currency) })}</b>
     ${left !== null && say("family-left", { sum: money(left, currency) })}</p>
     ${left !== null && html`<progress class="family-bar" aria-hidden="true" value=${spent} max=${spent + left || 1} />`}</div>`;
@@ -29,6 +30,8 @@ function statusKey({ kind, role, state, suspended_for: cause }) {
 /** @param {import("./model.js").Props & { mandate: Mandate }} props */
 export function FamilyMember({ mandate: opened, go }) {
   const mandate = findMandate(opened.id) ?? opened;
+  // A change of the balance does not wake the query that waits at the bank.
+  useEffect(() => { refreshFamily().catch(() => {}); }, []);
   const { kind, role, state } = mandate;
   const { isBusy, problem, run } = useAction();
   const [name, isSupervisor, isInvited] = [otherName(mandate), role === "supervisor", state === "invited"];
@@ -49,6 +52,9 @@ export function FamilyMember({ mandate: opened, go }) {
       ${state === "active"
         ? html`<${Today} mandate=${mandate} />`
         : html`<p class="note problem" role="status">${say(statusKey(mandate), { name })}</p>`}
+      ${isSupervisor && typeof mandate.balance_minor === "number" && html`<div class="steps"><p class="head"><span>${say("family-balance")}</span>
+        <b class="lead">${money(mandate.balance_minor, mandate.currency)}</b></p>
+        <button class="or" onClick=${() => go("PayTo", { who: mandate.spender.account, name, typed: { memo: say("family-pocket") } })}>${say("family-send")}</button></div>`}
       ${offlineFeature && html`<${offlineFeature.OfflineStatus} mandate=${mandate} />`}
       <${Rules} mandate=${mandate} />${mandate.is_mandatory && html`<p class="soft small">${say("family-error-guardian-required")}</p>`}
       <div class="links">${canRevoke && button("revoke", "text")}</div></div>

@@ -16,8 +16,9 @@ import { has, say } from "/page/words.js";
  * @typedef {{ limit_minor: number, reserved_minor: number, stopped_for: string | null, key: string | null, time_zone: string,
  *   allow_devices: string[], deny_devices: string[] }} Offline
  * @typedef {Link & { policy: Policy, template: string | null, payee_names: Record<string, string>, suspended_for: string | null,
- *   spent_today_minor: number, left_today_minor: number | null, is_mandatory: boolean, lock_required: boolean, offline: Offline }} Mandate
- * @typedef {Link & { mandate: string, payee: Party, amount_minor: number, memo: string | null, reason: string, expires_at: number,
+ *   spent_today_minor: number, left_today_minor: number | null, balance_minor?: number | null,
+ *   is_mandatory: boolean, lock_required: boolean, offline: Offline }} Mandate
+ * @typedef {Link & { mandate: string, payee: Party, amount_minor: number, memo: string | null, reason: string, created_at: number, expires_at: number,
  *   payment: string | null, failure: string | null }} Approval
  * @typedef {{ what: string, id: string, at: number, mandate?: string, name?: string, payee?: string, amount_minor: number,
  *   currency: string }} Notice
@@ -34,6 +35,10 @@ export const otherName = (link) => (link.role === "supervisor" ? link.spender : 
 
 /** @param {Mandate} mandate */
 export const isInForce = ({ state }) => state === "active" || state === "suspended";
+
+/** @param {Mandate} mandate Returns the rest of the daily cap, if there is one, including the money set aside offline. */
+export const leftToday = ({ left_today_minor: left, spent_today_minor: spent, policy, offline }) =>
+  (left === null ? null : Math.max(left, Math.min(left + offline.reserved_minor, (policy.day_max_minor ?? 0) - spent)));
 
 /** @param {string} [id] */
 export const findMandate = (id) => family().mandates.find((it) => it.id === id);

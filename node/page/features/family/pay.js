@@ -3,7 +3,7 @@
 import { html, useEffect } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
 import { family } from "/page/family.js";
-import { change, findMandate, guardianship, useAction } from "/page/features/family/model.js";
+import { change, findMandate, guardianship, leftToday, useAction } from "/page/features/family/model.js";
 import { reason, refusal } from "/page/features/family/rules.js";
 import { unlock } from "/page/lock.js";
 import { newKey } from "/page/once.js";
@@ -32,7 +32,8 @@ export function PayFrom({ minor, currency, isOnly, draft, go }) {
   const { isBusy, problem, run } = useAction();
   const usable = family().mandates.filter((it) => it.kind === "delegation" && it.role === "spender" && it.currency === currency);
   /** @param {import("./model.js").Mandate} mandate */
-  const source = ({ id, state, supervisor, policy, left_today_minor: left }) => {
+  const source = (mandate) => {
+    const [{ id, state, supervisor, policy }, left] = [mandate, leftToday(mandate)];
     if (state !== "active") return state === "suspended" && html`<p class="soft small">${say("family-paused-spender", supervisor)}</p>`;
     const pay = run(async () => {
       if (minor === 0) throw new Error(say("type-sum"));
@@ -63,7 +64,7 @@ function Waiting({ payment, approval, retry, go }) {
   useEffect(() => { if (state !== "pending") retry(); }, [state]);
   const cancel = run(() => change(`/v1/approvals/${approval.id}/cancel`));
   return html`<section class="screen"><${Bar} title=${say("pay-it")} /><${Slip} name=${called(payment)}>
-      <div class="lines" role="status"><${Yet}><${Icon} name="wait" />${say("not-paid")}</${Yet}>
+      <div class="lines" role="status"><${Yet}><${Icon} name="wait" />${say("family-asked")}</${Yet}>
         <${Sum} minor=${payment.amount_minor} currency=${payment.currency} /><p class="lead">${say("family-waiting", approval.supervisor)}</p>
         <p>${reason(approval.reason)}</p><p class="soft small">${say("family-waiting-why", { time: clock(approval.expires_at) })}</p></div>
       <${Problem} text=${problem} /></${Slip}>

@@ -4,6 +4,7 @@ import { html, useState } from "/page/vendor/preact.js";
 import { Problem, Scanner } from "/page/codes.js";
 import { ask } from "/page/device.js";
 import { useAction } from "/page/features/family/model.js";
+import { useBackStep } from "/page/navigation.js";
 import { atCounter } from "/page/online.js";
 import { Bar, Dock, Icon, Seal } from "/page/parts.js";
 import { people } from "/page/people.js";
@@ -24,6 +25,7 @@ export function Picker({ title, hint, list, picked, back }) {
     find(await ask("/v1/requests/read", { uri: code }).then((it) => it.payee, () => code.trim()));
     return true;
   };
+  useBackStep(isScanning, () => setScanning(false));
   if (isScanning) {
     return html`<section class="screen"><${Bar} title=${title} /><${Scanner} read=${read} begin=${say("scan")} start>
       <button class="or" onClick=${() => setScanning(false)}>${say("back")}</button></${Scanner}></section>`;

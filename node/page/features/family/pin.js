@@ -3,6 +3,7 @@
 import { html, render } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
 import { Keys } from "/page/keypad.js";
+import { addBackStep } from "/page/navigation.js";
 import { Dock, Icon } from "/page/parts.js";
 import { say } from "/page/words.js";
 
@@ -38,13 +39,13 @@ export async function askPin(title, help, submit) {
     if (!dialog.open) dialog.showModal();
   });
   dialog.setAttribute("aria-labelledby", "pin-title");
-  addEventListener("popstate", cancel);
+  const removeStep = addBackStep(cancel);
   try {
     let prompt = await submit(await read({}));
     while (prompt && dialog.open) prompt = await submit(await read(prompt));
     if (!dialog.open) throw new Error(say("family-pin-cancelled"));
   } finally {
-    removeEventListener("popstate", cancel);
+    removeStep();
     cancel();
     dialog.remove();
   }

@@ -1,6 +1,7 @@
 // Puts a policy, and the reason for a refusal, into plain words.
 
 import { html } from "/page/vendor/preact.js";
+import { leftToday } from "/page/features/family/model.js";
 import { Icon } from "/page/parts.js";
 import { has, language, money, say } from "/page/words.js";
 
@@ -61,6 +62,6 @@ export const reason = (code) => say(has(`family-reason-${code}`) ? `family-reaso
  */
 export function refusal(code, mandate) {
   const key = [`family-why-${code}`, `family-why-${mandate.kind}-${code}`].find(has);
-  const left = money(mandate.left_today_minor ?? 0, mandate.currency);
+  const left = money(leftToday(mandate) ?? 0, mandate.currency);
   return key ? say(key, { ...describe(mandate), left, name: mandate.supervisor.name }) : "";
 }

@@ -2,8 +2,8 @@
 
 import { html } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
-import { family } from "/page/family.js";
-import { guardianship, isInForce, useAction } from "/page/features/family/model.js";
+import { askKey, family } from "/page/family.js";
+import { findMandate, guardianship, isInForce, leftToday, useAction } from "/page/features/family/model.js";
 import { balanceOf, enrol, keyOf, pay } from "/page/features/offline-key/keys.js";
 import { brokenRule } from "/page/features/offline-key/rules.js";
 import { loadFeature } from "/page/lazy.js";
@@ -38,6 +38,19 @@ export function whyOnlineOnly() {
 
 /** @param {number} minor Whether a minor's daily cap has room for this amount only in the money set aside offline. */
 export const needsReserve = (minor) => minor > (guardianship()?.left_today_minor ?? Infinity);
+
+/**
+ * Recalls money that is set aside offline, if the daily cap has room for an online payment only without it.
+ * @param {string | undefined} delegation
+ * @param {number} minor
+ * @returns {Promise<string[]>} The entries to send with the payment.
+ */
+export async function recallForDailyCap(delegation, minor) {
+  const mandate = delegation ? findMandate(delegation) : guardianship();
+  const [lacking, slot] = [minor - (mandate?.left_today_minor ?? Infinity), mandate && keyOf(mandate)?.slot];
+  if (!mandate || lacking <= 0 || minor > (leftToday(mandate) ?? 0) || (delegation && !slot)) return [];
+  return askKey(slot, "/v1/recall", { amount_minor: lacking }).then((it) => it.entries, () => []);
+}
 
 /**
  * The confirm screen's buttons for paying with a delegate key.

@@ -33,6 +33,6 @@ export function OrderSigned(props) {
   };
   return html`<section class="screen"><${Bar} title="${money(payment.amount_minor, payment.currency)} ${say("to", { name: called(payment) })}" />
     <div class="middle" role="status"><${Handover} id=${payment.id} slot=${payment.slot} state=${payment.state} text=${say("order-show")}>
-      <${Yet}><${Icon} name="wait" />${say("not-paid")}</${Yet}></${Handover}><p class="soft small">${say("order-show-why")}</p></div>
+      <${Yet}><${Icon} name="wait" />${say("sent")}</${Yet}></${Handover}><p class="soft small">${say("order-show-why")}</p></div>
     <${Dock}><button class="do" onClick=${done}>${say("done")}</button></${Dock}></section>`;
 }

@@ -6,6 +6,7 @@ import { addMonths, monthName, period } from "/page/features/statements/calendar
 import { Chart } from "/page/features/statements/chart.js";
 import { Select, accountName } from "/page/features/statements/controls.js";
 import { Month } from "/page/features/statements/month.js";
+import { useKept } from "/page/navigation.js";
 import { Back, Bar, Dock, Small } from "/page/parts.js";
 import { say } from "/page/words.js";
 
@@ -19,8 +20,8 @@ const CHART_MONTHS = 6;
 
 /** @param {{ route: { view?: string, month?: string }, balance: { currency: string }, go: import("../../platform.js").Go }} props */
 export function Statements({ route, balance, go }) {
-  const [view, setView] = useState(route.view ?? "combined");
-  const [month, setMonth] = useState(route.month);
+  const [view, setView] = useKept("view", route.view ?? "combined");
+  const [month, setMonth] = useKept("month", route.month);
   /** @type {import("./controls.js").Account[]} */
   const accounts = useResource("/v1/accounts").data?.accounts ?? [];
   const { data, pending } = useConsents();

@@ -31,7 +31,7 @@ fn an_alias_rotated_after_the_scan_is_paid_only_as_a_saved_contact() {
     };
     pay("no longer in use");
 
-    for button in ["Done", "Pay somebody", "Alias or number"] {
+    for button in ["Done", "Pay somebody", "Saved payees"] {
         asha.press(button).unwrap();
     }
     asha.sees("Ravi").unwrap();

@@ -5,6 +5,7 @@ use crate::until;
 use hundi_testnet::harness::browser::{Driver, Window};
 use hundi_testnet::harness::counter::PHONE;
 use hundi_testnet::town::paths::{self, Binaries};
+use serde_json::json;
 use std::fs::File;
 use std::process::{Child, Command, Stdio};
 
@@ -16,6 +17,11 @@ const LOSE_REPLY: &str = "const post = Worker.prototype.postMessage; \
       if (!message.body?.key) return post.call(this, message); \
       this.addEventListener('message', ({ data }) => { window.isLost ||= data.id === -1; }); \
       post.call(this, { ...message, id: -1 }); \
+    }";
+/// Keeps the bank's list from answering the lost request before the customer repeats it.
+const HIDE_LIST: &str = "const post = Worker.prototype.postMessage; \
+    Worker.prototype.postMessage = function (message) { \
+      if (!message.body?.path?.startsWith('/v1/external-payments?')) post.call(this, message); \
     }";
 
 /// Kills the sandbox when dropped.
@@ -85,6 +91,9 @@ fn a_wallet_adds_money_withdraws_once_and_pays_a_foreign_code() {
     phone.run(LOSE_REPLY).unwrap();
     phone.press("510.75").unwrap();
     phone.until(|| Ok(phone.run("return window.isLost")? == true), "a lost reply").unwrap();
+    phone
+        .command("Page.addScriptToEvaluateOnNewDocument", &json!({ "source": HIDE_LIST }))
+        .unwrap();
     phone.reload().unwrap();
     phone.press("Ask again").unwrap();
     phone.sees("●●● Paid").unwrap();

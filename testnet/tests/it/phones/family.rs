@@ -81,13 +81,23 @@ fn a_minor_asks_for_an_exception_and_stays_locked_offline() {
     type_pin(&ravi, "Wrong PIN", "2580");
     ravi.sees("Asha allows up to ₹100 per payment").unwrap();
     ravi.press("Ask my guardian").unwrap();
-    press_all(&asha, &["Decide", "Approve ₹150", "Done", "Look"]);
+    press_all(&asha, &["Decide", "Approve ₹150", "Done"]);
+    asha.sees("Pay somebody").unwrap();
+    assert!(!asha.text().unwrap().contains("was blocked"));
+    press_all(&asha, &["More", "Family", "Ravi", "Activity"]);
     asha.sees("exception allowed by Asha").unwrap();
+    asha.run("history.back()").unwrap();
+    asha.sees("Their balance\n₹4,850").unwrap();
+    keep(&asha, "child");
+    asha.press("Send pocket money").unwrap();
+    asha.write("input.large", "20").unwrap();
+    asha.press("Pay ₹20").unwrap();
+    asha.sees("●●● Paid").unwrap();
     ravi.sees("●●●").unwrap();
 
     bank.close().unwrap();
     ravi.reload().unwrap();
-    press_all(&ravi, &["can pay", "Lock"]);
+    press_all(&ravi, &["until", "Lock"]);
     ravi.sees("The lock is always on").unwrap();
     ravi.press("Set the lock").unwrap();
     ravi.sees("Type your PIN").unwrap();

@@ -196,7 +196,7 @@ fn five_share_a_dinner_two_edit_without_a_network_and_one_says_no() {
         phone.press(&format!("Pay {share}")).unwrap();
         phone.sees("Open the bill").unwrap();
     }
-    dev.sees("You can go").unwrap();
+    dev.sees("●●● Paid").unwrap();
     seen(asha, "Paid to Asha", "groups-paid");
     asha.press("Back").unwrap();
     seen(asha, "5 people", "groups-group");
@@ -358,7 +358,7 @@ fn a_debt_is_settled_offline_online_and_in_cash_across_reloads_and_a_removal() {
     };
     ravis.close();
     pay("No network", "100");
-    ravi.sees("Not paid yet").unwrap();
+    ravi.sees("Sent. Do not pay again").unwrap();
     ravi.press("Done").unwrap();
     open_groups(ravi);
     ravi.sees("₹350").unwrap();

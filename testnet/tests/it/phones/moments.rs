@@ -43,13 +43,13 @@ fn who_has_50_pays_30_without_a_network_and_gets_a_part_back() {
     let asha = with_50(&bank, &driver, "Asha");
     [&ravi, &asha].into_iter().for_each(keeps_page);
     bank.close().unwrap();
-    asha.sees("No network. You can pay ₹40").unwrap();
+    asha.sees("No network. Last known balance ₹50 offline ₹40").unwrap();
     let code = bank.dir().join("code.png");
     ask(&ravi, "30", "rice", &code);
     reload(&ravi);
     ravi.sees("No network: when they have paid, scan their screen").unwrap();
     pay(&asha, &code, "Pay ₹30");
-    asha.sees("Not paid yet").unwrap();
+    asha.sees("Sent. Do not pay again").unwrap();
     reload(&asha);
     let codes = copied(&asha);
     // The first code has one part, and is no payment.
@@ -63,7 +63,7 @@ fn who_has_50_pays_30_without_a_network_and_gets_a_part_back() {
     ravi.press("Show them a receipt").unwrap();
     let receipt = copied(&ravi);
     asha.press("Done").unwrap();
-    asha.sees("₹30 to Ravi's Tea: no answer yet").unwrap();
+    asha.sees("₹30 sent to Ravi's Tea").unwrap();
     asha.press("Show again").unwrap();
     asha.press("Scan their receipt").unwrap();
     paste(&asha, &receipt);
@@ -71,7 +71,7 @@ fn who_has_50_pays_30_without_a_network_and_gets_a_part_back() {
     keep(&asha, "accepted");
     assert_eq!(shared(&asha, "Share a receipt"), json!(["image/png", 720]));
     asha.press("Done").unwrap();
-    asha.sees("You can pay ₹10").unwrap();
+    asha.sees("balance ₹20 offline ₹10").unwrap();
 
     // It is one payment for both, also by the bank's list, and so is what is given back of it.
     bank.reopen().unwrap();
@@ -182,7 +182,7 @@ fn the_lock_asks_above_its_sum_also_without_a_network_and_before_a_laptop_is_let
         Object.assign(canvas, { fillStyle: 'white' }).fillRect(0, 0, 400, 400);
         canvas.scale(scale, scale);
         Object.assign(canvas, { fillStyle: 'black' }).fill(new Path2D(picture.firstChild.getAttribute('d')));
-        return import('/page/vendor/qr-decode.js').then((it) => it.default(canvas.getImageData(0, 0, 400, 400)))";
+        return import('/page/scan.js').then((it) => it.loadDecoder()).then((it) => it.decodePixels(canvas.getImageData(0, 0, 400, 400)))";
     film(&seen, &[laptop.run(read).unwrap().as_str().unwrap()]).unwrap();
     finger(false);
     asha.press("Pay somebody").unwrap();
@@ -226,7 +226,7 @@ fn the_lock_asks_above_its_sum_also_without_a_network_and_before_a_laptop_is_let
     ask(&ravi, "100", "rice", &code);
     pay(&asha, &code, "This is another purchase");
     asha.press("Pay ₹100").unwrap();
-    asha.sees("Not paid yet").unwrap();
+    asha.sees("Sent. Do not pay again").unwrap();
 }
 
 /// A phone chooses the code, and still makes no login that may do more than its own.

@@ -19,7 +19,7 @@ const STAND_IN: &str = "
 const SHOWN: &str = "return navigator.serviceWorker.getRegistration().then((it) => it.getNotifications()).then((all) => all.map((it) => `${it.title}|${it.body}`))";
 
 fn settings(phone: &Window<'_>) {
-    phone.sees("What do you do most?").unwrap();
+    phone.sees("What will this phone mostly do?").unwrap();
     phone.press("Notifications").unwrap();
 }
 

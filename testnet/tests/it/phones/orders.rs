@@ -33,7 +33,7 @@ fn an_order_is_paid_from_its_checkout_by_its_code_and_offline() {
     .map(|it| call("/v1/orders", it));
     let scan = |order, button| {
         asha.press("Pay somebody").unwrap();
-        asha.sees("Alias or number").unwrap();
+        asha.sees("To a number").unwrap();
         paste(&asha, &link(order));
         asha.press(button).unwrap();
     };
@@ -47,7 +47,7 @@ fn an_order_is_paid_from_its_checkout_by_its_code_and_offline() {
     scan(&orders[2], "Pay ₹14");
     asha.sees("checkout page scan this").unwrap();
     shop.press("Pay somebody").unwrap();
-    shop.sees("Alias or number").unwrap();
+    shop.sees("To a number").unwrap();
     paste(&shop, &copied(&asha));
     shop.sees("The bank has paid").unwrap();
     road.reopen();

@@ -19,13 +19,14 @@ fn an_offline_shop_counts_a_payment_from_the_account_once() {
         phone
     });
     roads[0].close();
+    ravi.sees("No network").unwrap();
     let picture = bank.dir().join("code.png");
     ask(&ravi, "800", "rice", &picture);
     pay(&asha, &picture, "Pay ₹800 from your account");
     let is_stored = || Ok(asha.run("return 'receipts' in localStorage")? == true);
     asha.until(is_stored, "a stored receipt").unwrap();
     roads[1].close();
-    asha.press("Show them the bank").unwrap();
+    asha.sees("Their phone is offline").unwrap();
     let receipt = copied(&asha);
     asha.picture(Some(".code"), &picture).unwrap();
     ravi.press("Scan their screen").unwrap();

@@ -133,10 +133,11 @@ fn phones_pay_through_the_box_and_a_courier_brings_the_banks_answers() {
         ravi.press("Back").unwrap();
 
         // Asha hears of it from his code, and what she has paid goes through it at once.
+        super::mostly_pays(&asha);
         let code = bank.dir().join("code.png");
         ask(&ravi, "70", "lunch", &code);
         pay(&asha, &code, "Pay ₹70");
-        asha.sees("it scans your screen").unwrap();
+        asha.sees("Do not pay again").unwrap();
         asha.press("Done").unwrap();
         for phone in [&asha, &meena] {
             phone.sees("There is a box in the village").unwrap();
@@ -147,7 +148,7 @@ fn phones_pay_through_the_box_and_a_courier_brings_the_banks_answers() {
         ravi.sees("from Asha").unwrap();
         ravi.press("Next customer").unwrap();
         asha.press("Back").unwrap();
-        seen(&asha, "At the box. You can pay", "box-home");
+        seen(&asha, "At the box. Last known", "box-home");
         ask(&asha, "15", "eggs", &code);
         pay(&ravi, &code, "Pay ₹15");
         asha.sees("from Ravi's Tea").unwrap();

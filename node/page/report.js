@@ -1,0 +1,36 @@
+// Reporting a problem with a payment to the bank's support staff.
+
+import { html, useState } from "/page/vendor/preact.js";
+import { Problem } from "/page/codes.js";
+import { atCounter, why } from "/page/online.js";
+import { Back, Bar, Dock } from "/page/parts.js";
+import { called } from "/page/payment.js";
+import { clock, date, day, money, say } from "/page/words.js";
+
+const TEXT_MAX = 500;
+
+/** @param {{ payment: any, go: import("./platform.js").Go }} props */
+export function Report({ payment, go }) {
+  const [text, setText] = useState("");
+  const [{ isBusy, problem, report }, setState] = useState({});
+  const parties = say(payment.direction === "in" ? "from" : "to", { name: called(payment) });
+  const about = `${money(payment.amount_minor, payment.currency)} ${parties}`;
+  const send = () => {
+    setState({ isBusy: true });
+    // The amount and time let staff find a payment that has not reached the bank.
+    const body = { text: `${text.trim()}\n\n${money(payment.amount_minor, payment.currency)}, ${date(payment.time)}, ${clock(payment.time)}` };
+    atCounter(`/v1/payments/${payment.id ?? payment.ref}/problems`, body).then(
+      (report) => setState({ report }),
+      (error) => setState({ problem: error.status === 0 || error.status === 404 ? say("report-failed") : why(error) }));
+  };
+  if (report) {
+    return html`<section class="screen"><${Bar} title=${about} /><div class="middle" role="status"><p class="name">${say("report-sent")}</p>
+        <p>${say("report-answer", { day: day(Date.parse(`${report.answer_by}T12:00`) / 1000), number: report.id.slice(0, 8) })}</p></div>
+      <${Dock}><${Back} kind="do" go=${go} text=${say("done")} /></${Dock}></section>`;
+  }
+  return html`<section class="screen"><${Bar} title=${say("report")} /><div class="body grows"><p class="lead">${about}</p>
+      <label>${say("report-what")}<textarea rows="4" maxlength=${TEXT_MAX} value=${text}
+        onInput=${(/** @type {{ target: HTMLTextAreaElement }} */ it) => setText(it.target.value)} /></label>
+      <p class="soft small">${say("report-why")}</p><${Problem} text=${problem} /></div>
+    <${Dock}><${Back} go=${go} /><button class="do" disabled=${isBusy || !text.trim()} onClick=${send}>${say("report-send")}</button></${Dock}></section>`;
+}

@@ -1,0 +1,176 @@
+//! A seeded day at the till. In every link state the shop leaves its sale in every way, and each
+//! screen must agree with who ends up with the money. `HUNDI_TILL_SEED` selects another day.
+
+use super::{ask, copied, keep, keeps_page, paste};
+use crate::until;
+use hundi_testnet::harness::browser::{Driver, Window};
+use hundi_testnet::harness::counter::{Counter, PHONE};
+use hundi_testnet::harness::road::Road;
+use serde_json::Value;
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum ShopAction {
+    Scan,
+    NextCustomer,
+    Cancel,
+    Back,
+}
+
+struct Till<'d> {
+    bank: Counter,
+    shop: Window<'d>,
+    payer: Window<'d>,
+    /// Whether the shop and the payer have a network.
+    is_online: [bool; 2],
+    /// The rupees that the screens have promised the shop.
+    promised: u64,
+}
+
+fn shows(phone: &Window<'_>, selector: &str) -> bool {
+    phone.run(&format!("return document.querySelector('{selector}') !== null")).unwrap() == true
+}
+
+fn wait_for(phone: &Window<'_>, selector: &str) {
+    phone.until(|| Ok(shows(phone, selector)), selector).unwrap();
+}
+
+impl Till<'_> {
+    fn takings(&self) -> u64 {
+        let accounts: Value = self.bank.client().get("/v1/accounts").unwrap();
+        let shop = accounts["accounts"].as_array().unwrap().iter().find(|it| it["name"] == "Ravi");
+        let total: u64 =
+            ["balance_minor", "reserved_minor"].iter().filter_map(|it| shop?[it].as_u64()).sum();
+        total / 100 - 5_000
+    }
+
+    /// Checks that neither screen denies a payment that will be made.
+    fn check_screens(&self, step: &str) {
+        for text in [&self.shop, &self.payer].map(|it| it.text().unwrap().to_lowercase()) {
+            let denies = ["not paid", "nothing was paid", "no answer"].map(|it| text.contains(it));
+            assert_eq!(denies, [false; 3], "{step}: {text}");
+        }
+    }
+
+    /// Scans the open sale, and returns when Pay is offered.
+    fn scan_sale(&self, rupees: u64) {
+        let picture = self.bank.dir().join("code.png");
+        self.shop.picture(Some(".code"), &picture).unwrap();
+        self.payer.press("Pay somebody").unwrap();
+        self.payer.write("input[type=file]", picture.to_str().unwrap()).unwrap();
+        self.payer.sees("Not now").unwrap();
+        if self.payer.text().unwrap().contains("You have already sent") {
+            self.payer.press("This is another purchase").unwrap();
+        }
+        self.payer.sees(&format!("Pay ₹{rupees}")).unwrap();
+    }
+
+    fn sell(&mut self, rupees: u64, action: ShopAction, dice: [u8; 32]) {
+        let ([shop_online, payer_online], shop, payer) = (self.is_online, &self.shop, &self.payer);
+        let step = format!("₹{rupees}, online {:?}, {action:?}", self.is_online);
+        ask(shop, &rupees.to_string(), "tea", &self.bank.dir().join("code.png"));
+        if dice[1].is_multiple_of(3) {
+            self.scan_sale(rupees);
+            payer.press("Not now").unwrap();
+            assert!(shows(shop, ".code"), "{step}: a sale ended without a payment");
+        }
+        self.scan_sale(rupees);
+        payer.press(&format!("Pay ₹{rupees}")).unwrap();
+        if shop_online && payer_online {
+            wait_for(payer, ".green");
+        } else {
+            // The proof needs no tap, and nothing claims that the shop has seen it.
+            payer
+                .sees(if payer_online { "Their phone is offline" } else { "Do not pay again" })
+                .unwrap();
+            wait_for(payer, ".code");
+            assert!(!shows(payer, ".journey, .green") && !shows(shop, ".got"), "{step}");
+            keep(payer, &format!("handover-{shop_online}-{payer_online}"));
+        }
+        self.check_screens(&step);
+        match action {
+            _ if shop_online && payer_online => {}
+            ShopAction::Scan => {
+                shop.press("Scan their screen").unwrap();
+                paste(shop, &copied(payer));
+            }
+            ShopAction::NextCustomer => shop.press("Next customer").unwrap(),
+            ShopAction::Cancel => shop.press("Cancel").unwrap(),
+            ShopAction::Back => drop(shop.run("history.back()").unwrap()),
+        }
+        if action == ShopAction::Scan || shop_online && payer_online {
+            shop.sees(&format!("₹{rupees} from Asha")).unwrap();
+            shop.press("Next customer").unwrap();
+        }
+        match dice[2] % 2 {
+            0 => payer.press("Done").unwrap(),
+            _ => drop(payer.run("history.back()").unwrap()),
+        }
+        [shop, payer].into_iter().for_each(|it| wait_for(it, ".purse"));
+        self.check_screens(&step);
+        self.promised += rupees;
+    }
+
+    /// With both phones online again, the shop has every sale, and is asked about the cancelled one.
+    fn settle(&self, cancelled: Option<u64>) {
+        until("the bank has paid every sale", || self.takings() == self.promised);
+        if let Some(rupees) = cancelled {
+            self.shop
+                .sees(&format!("Asha has paid ₹{rupees} for a sale that you cancelled"))
+                .unwrap();
+            keep(&self.shop, "handover-cancelled");
+            self.shop.press("Keep it").unwrap();
+        }
+        for phone in [&self.shop, &self.payer] {
+            phone.until(|| Ok(!shows(phone, ".card")), "no card").unwrap();
+        }
+        self.check_screens("settled");
+        assert_eq!(self.takings(), self.promised);
+    }
+}
+
+#[test]
+#[ignore = "browser: needs chromium, page"]
+fn screens_agree_with_the_money_in_every_link_state() {
+    let seed = std::env::var("HUNDI_TILL_SEED").unwrap_or_default();
+    let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let roads = [0, 1].map(|_| Road::new(bank.people().unwrap()).unwrap());
+    let [shop, payer] = [0, 1].map(|at| {
+        let phone = driver.open_by(PHONE, &roads[at]).unwrap();
+        crate::set_midday_zone(&phone);
+        bank.invite(&phone, ["Ravi", "Asha"][at]).unwrap();
+        bank.join(&phone, |_| ()).unwrap();
+        keeps_page(&phone);
+        phone
+    });
+    super::mostly_pays(&payer);
+    let mut till = Till { bank, shop, payer, is_online: [true; 2], promised: 0 };
+    let set_links = |till: &mut Till<'_>, is_online: [bool; 2]| {
+        till.is_online = is_online;
+        roads.iter().zip(is_online).for_each(|(it, is)| if is { it.reopen() } else { it.close() });
+        for (phone, is_online) in [&till.shop, &till.payer].into_iter().zip(is_online) {
+            phone.sees(if is_online { "You have" } else { "No network" }).unwrap();
+        }
+    };
+    let mut rupees = 10;
+    for links in [[false, true], [true, false], [false, false], [true, true]] {
+        set_links(&mut till, links);
+        let dice =
+            |about: &str| *blake3::hash(format!("{seed}{links:?}{about}").as_bytes()).as_bytes();
+        let mut actions =
+            [ShopAction::Scan, ShopAction::NextCustomer, ShopAction::Cancel, ShopAction::Back];
+        actions.sort_by_key(|it| dice(&format!("{it:?}")));
+        let (mut cancelled, large) = (None, usize::from(dice("large")[0]) % actions.len());
+        for (at, action) in actions.into_iter().enumerate() {
+            rupees += 1;
+            // One sale is above what an offline payment can be, and so is paid from the account.
+            let price = if links[1] && at == large { rupees + 600 } else { rupees };
+            till.sell(price, action, dice(&at.to_string()));
+            cancelled =
+                cancelled.or((action == ShopAction::Cancel && links != [true; 2]).then_some(price));
+        }
+        set_links(&mut till, [true; 2]);
+        till.settle(cancelled);
+    }
+    let total = till.promised;
+    till.shop.sees(&format!("today ₹{},{:03}", total / 1_000, total % 1_000)).unwrap();
+}
