@@ -86,8 +86,10 @@ fn full_mirror_disk_refuses_writes_until_it_has_room_and_loses_nothing() {
     assert!(run(&["account", "fund", account, "1"]).is_err());
     assert!(run(&["status"]).unwrap()["writes_refused"]["mirror"].is_string());
     disk.make_room().unwrap();
-    until("the mirror takes writes", || run(&["status"]).unwrap()["writes_refused"].is_null());
-    run(&["account", "fund", account, "2"]).unwrap();
+    // The next write probe reattaches the mirror, and `status` shows that probe's result.
+    let fund = ["account", "fund", account, "2", "--reference", &"2".repeat(32)];
+    until("the mirror takes writes", || run(&fund).is_ok());
+    until("the warning ends", || run(&["status"]).unwrap()["writes_refused"].is_null());
 
     drop(gateway);
     std::fs::remove_dir_all(bank.join("journal")).unwrap();
