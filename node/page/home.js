@@ -7,7 +7,7 @@ import { brought } from "/page/device.js";
 import { Keys, typed, useKeyboard } from "/page/keypad.js";
 import { toNext } from "/page/languages.js";
 import { back } from "/page/navigation.js";
-import { Dock, Icon, Row, Seal, Small, Sum } from "/page/parts.js";
+import { Dock, Icon, Row, Small, Sum } from "/page/parts.js";
 import { RecentPayees, recentPayees } from "/page/payees.js";
 import { bankNow, dayOf, ownTill, takings } from "/page/payment.js";
 import { platform } from "/page/platform.js";
@@ -85,7 +85,7 @@ export function Home(all) {
   const cover = html`<header class="cover">
     <div class="bar">${!sells && keypad && html`<${Small} kind="" icon="back" text=${say("back")} onClick=${back} />`}
       <h1>${name}</h1>${sells && link("Limit", "more")}<button class="text" ...${toNext(language)} onClick=${speakNext} /></div>
-    <div class="holds"><${Purse} ...${all} />${evening || (!types && html`<${Seal} name=${name} kind="sewn" />`)}</div></header>`;
+    <div class="holds"><${Purse} ...${all} />${evening}</div></header>`;
   const isTold = arrived && !text;
   const told = isTold && html`<${Received} ...${all} name=${name}>${evening}</${Received}>`;
   const waits = cards({ ...all, isTill: types });

@@ -48,7 +48,7 @@ export const WAVES = Array.from({ length: 19 }, (_, at) => {
 /** The first letter of a name, with its vowel sign. A number that stands for a name has none. */
 export const initial = (name) => (name ?? "").replace(/^\d+-.*…$/, "").match(/\p{L}\p{M}*/u)?.[0].replace("\u094d", "").toUpperCase() ?? "";
 
-/** Everybody has a seal: on the cover it is sewn, under a payment it is pressed. */
+/** Everybody has a seal: on an invitation it is sewn, under a payment it is pressed. */
 export const Seal = ({ name, kind = "", children = initial(name) }) =>
   html`<span class="seal ${kind}" aria-hidden="true"><svg viewBox="0 0 100 100"><path pathLength="18" d=${WAVES} /></svg><b>${children}</b></span>`;
 
