@@ -10,7 +10,7 @@ import { show, tend as tendBoards } from "/page/groups/boards.js";
 import { Changes } from "/page/groups/changes.js";
 import { Collect, standing, useHolds } from "/page/groups/hold.js";
 import { markRead } from "/page/groups/notices.js";
-import { AddGuest, LateJoiner, NewRefund } from "/page/groups/participants.js";
+import { AddGuest, LateJoiner, NewRefund, canTakeOver, takeOver } from "/page/groups/participants.js";
 import { Field, News, Screen, nameOf, useTrying } from "/page/groups/parts.js";
 import { keepReconciled, recordPayments } from "/page/groups/reconcile.js";
 import { Cash, Repay } from "/page/groups/repay.js";
@@ -113,8 +113,8 @@ function Group(all) {
   const byDate = [...summary.bills].sort((one, other) => other.at - one.at);
   const status = (bill) => {
     const payers = Object.keys(bill.payers).map((it) => nameOf(group, it)).join(", ");
-    if (bill.is_refund) return `${shortDay(bill.at)} · ${say("g-refund")}`;
     if (bill.is_disputed) return `! ${say("g-disputed")}`;
+    if (bill.is_refund) return `${shortDay(bill.at)} · ${say("g-refund-to", { name: nameOf(group, Object.keys(bill.due)[0]) })}`;
     return holds[bill.reference] || !payers || (bill.is_asked && !bill.hold) ? standing(holds[bill.reference], bill) : `${shortDay(bill.at)} · ${say("g-paid-by", { name: payers })}`;
   };
   const row = (bill) => html`<button key=${bill.id} class="entry line" onClick=${() => open("Bill", { id, billId: bill.id })}><span class="who">${bill.title}</span><b class="much">${bill.is_refund && "+ "}${money(bill.minor, currency)}</b>
@@ -136,14 +136,16 @@ function People(all) {
   const link = `${own.origin ?? location.origin}/#${group.invitation}`;
   const remove = (member) => trying(async () => {
     const isMe = member === group.me;
-    const { balance } = accountOf(summary, member);
+    const { balance, device } = accountOf(summary, member);
     const words = { name: nameOf(group, member), sum: money(Math.abs(balance), currency) };
-    if (!confirm(`${say(isMe ? "g-leave-sure" : "g-remove-sure", words)} ${balance ? say("g-debt-stays", words) : ""}`)) return;
+    if (!confirm(`${say(isMe ? "g-leave-sure" : isGuest({ device }) ? "g-guest-remove" : "g-remove-sure", words)} ${balance ? say("g-debt-stays", words) : ""}`)) return;
     await edit({ remove: member });
     if (isMe) open("List");
   });
+  const isNewcomer = summary.bills.length > 0 && canTakeOver(summary, group.me);
   const row = (it) => html`<li key=${it.id} class="part"><${Seal} name=${it.name} /><span class="who">${nameOf(group, it.id)}
     ${isGuest(it) && html`<br /><span class="soft small">${say("g-guest")}</span>`}</span>
+    ${isGuest(it) && isNewcomer && html`<button class="text" onClick=${trying(() => takeOver(all, it.id, group.me))}>${say("g-guest-is-me")}</button>`}
     <button class="text" onClick=${remove(it.id)}>${say(it.id === group.me ? "g-leave" : "g-remove")}<span class="unseen"> ${nameOf(group, it.id)}</span></button></li>`;
   const sharer = platform.share ? platform : navigator;
   const share = () => sharer.share({ text: say("g-come", { name: group.name }), url: link }).catch(() => {});

@@ -7,7 +7,7 @@ import { Held, isRunning, standing, useHolds } from "/page/groups/hold.js";
 import { RefundDetail } from "/page/groups/participants.js";
 import { Field, News, Screen, nameOf, payerNames, typed, useTrying } from "/page/groups/parts.js";
 import { view } from "/page/groups/store.js";
-import { accountOf, total } from "/page/groups/summary.js";
+import { accountOf, isGuest, total } from "/page/groups/summary.js";
 import { Bar } from "/page/parts.js";
 import { bankNow, called } from "/page/payment.js";
 import { money, readSum, say, sign } from "/page/words.js";
@@ -121,8 +121,9 @@ export function Bill(all) {
   const remove = html`<button class="text" onClick=${() => open("Changes", { id, subject: billId })}>${say("g-changes")}</button>
     <button class="text" onClick=${trying(() => confirm(say("g-remove-bill-sure")) && change("remove").then(back))}>${say("g-remove-bill")}</button>`;
   if (isRunning(hold)) return html`<${Held} ...${all} hold=${hold} back=${back} remove=${remove} />`;
-  if (bill.is_refund) return html`<${RefundDetail} ...${all} problem=${problem} back=${back} remove=${remove} />`;
   const doing = (what) => trying(() => change(what));
+  const disputes = bill.disputes.map((dispute) => html`<${Dispute} key=${dispute.what} ...${{ group, bill, currency, dispute }} choose=${doing} />`);
+  if (bill.is_refund) return html`<${RefundDetail} ...${all} problem=${problem} back=${back} remove=${remove}>${disputes}</${RefundDetail}>`;
   const people = bill.parts.filter((it) => it.minor > 0 || !group.members.find(({ id }) => id === it.member).is_gone);
   const amounts = (kind) => open("Amounts", { id, billId, kind });
   const hasSeveral = bill.to.device.startsWith("payers:");
@@ -138,11 +139,11 @@ export function Bill(all) {
   const due = total(Object.values(bill.due));
   const isShop = !bill.to.id && !hasSeveral;
   const isPaidInCash = due < bill.minor && due === bill.due[bill.to.id];
-  const collect = due > 0 && !isPaidInCash && !hasSeveral && !bill.is_settling && html`<button class=${isShop ? "do" : "or"} onClick=${next("Collect")}>${say("g-collect", { sum: money(due, currency) })}</button>`;
+  const collect = due > 0 && !isPaidInCash && !hasSeveral && !bill.is_settling && !isGuest(bill.to) && html`<button class=${isShop ? "do" : "or"} onClick=${next("Collect")}>${say("g-collect", { sum: money(due, currency) })}</button>`;
   const revise = (kind) => html`<button class="text" onClick=${() => amounts(kind)}>${say("g-change-amounts")}</button>`;
   return html`<${Screen} title=${group.name} problem=${problem} back=${back} button=${(isShop && collect) || html`<button class="do" onClick=${next("Group")}>${say("done")}</button>`}>
     ${(hold || (bill.is_asked && !bill.hold)) && html`<p class="note problem" role="status">${standing(hold, bill, group)}</p>`}
-    ${bill.disputes.map((dispute) => html`<${Dispute} key=${dispute.what} ...${parts} dispute=${dispute} choose=${doing} />`)}
+    ${disputes}
     <div class="pair"><${Field} label=${say("g-title")} name="title" maxlength="80" value=${bill.title} save=${(title) => change({ title })} />
       <${Field} label=${say("how-much", { currency: sign(currency) })} name="sum" inputmode="decimal" value=${typed(bill.minor, currency)} save=${(text) => change({ sum: sumOf(text, currency) })} /></div>
     <label><span class="small">${say(isShop ? "g-owed-to" : "g-about-to")}</span><select value=${bill.to.id} onChange=${payee}>${!bill.to.id && html`<option value="">${hasSeveral ? say("g-several") : bill.to.name}</option>`}
@@ -157,5 +158,6 @@ export function Bill(all) {
       onChange=${trying(({ target }) => target.value && target.validity.valid && all.act({ date: { bill: billId, at: Date.parse(`${target.value}T12:00`) / 1000 } }))} /></label>
     <${Field} label=${say("g-about-note")} name="note" maxlength="500" value=${bill.note} save=${(note) => change({ note })} />
     ${!isShop && collect && html`<p class="soft small">${say("g-collect-why")}</p>${collect}`}
+    ${bill.is_settling && html`<p class="soft small">${say("g-settling")}</p>`}
     <${News} ...${all} /><div class="links">${remove}</div></${Screen}>`;
 }

@@ -12,6 +12,9 @@ import { date, money, say, shortDay } from "/page/words.js";
  *   changes: Record<string, string[]>, unsigned_by?: string }} Entry See src/history.rs.
  */
 
+/** @type {Record<string, string>} What an event means if its subject is not its author. */
+const ON_ANOTHER_MEMBER = { join: "add-guest", leave: "remove" };
+
 /**
  * Describes one changed value, or returns nothing if it is internal.
  * @param {ScreenProps} props
@@ -53,9 +56,10 @@ export function Changes(props) {
   useEffect(() => { history(id).then(setEntries, () => setEntries([])); }, [version]);
   const row = (/** @type {Entry} */ entry) => {
     const author = entry.unsigned_by ?? entry.by;
-    const kind = entry.kind === "leave" && entry.subject !== author ? "remove" : entry.kind;
+    const { merged } = entry.changes;
+    const kind = merged ? "merge" : (entry.subject !== author && ON_ANOTHER_MEMBER[entry.kind]) || entry.kind;
     const name = author ? nameOf(group, author) : say("g-a-member");
-    const text = say(`g-did-${kind}`, { name, title: entry.title, other: nameOf(group, entry.subject) });
+    const text = say(`g-did-${kind}`, { name, title: entry.title, other: nameOf(group, entry.subject), member: nameOf(group, merged?.[1]) });
     const when = [entry.at > 0 && shortDay(entry.at), entry.unsigned_by !== undefined && say("g-unsigned")].filter(Boolean).join(" · ");
     const undo = trying(() => (!["add", "restore"].includes(kind) || confirm(say("g-remove-bill-sure"))) && act({ undo: entry.id }));
     return html`<li key=${entry.id} class="event">

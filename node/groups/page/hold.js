@@ -133,7 +133,7 @@ export function Collect(all) {
   const to = bill.to.id ? nameOf(group, bill.to.id) : bill.to.name;
   const isOwed = shares.some((it) => it.from !== bill.to.device);
   const hint = bill.disputes.length > 0 ? "g-choose-first" : bill.is_settling ? "g-settling" : !isOwed ? "g-nobody-owes"
-    : [bill.to.device, ...shares.map((it) => it.from)].some((device) => isGuest({ device })) ? "g-guest-share" : !isReached(all) && "g-needs-bank";
+    : shares.some((it) => isGuest({ device: it.from })) ? "g-guest-share" : !isReached(all) && "g-needs-bank";
   const collect = trying(async () => {
     // First: an answer may be lost, and then the bank is asked what became of it.
     await change("ask");

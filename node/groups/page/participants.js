@@ -23,26 +23,35 @@ export function AddGuest({ id, trying }) {
     <button class="or">${say("g-add")}</button></form>`;
 }
 
+/** @type {(summary: ScreenProps["summary"], member: string) => boolean} Only a member without shares or payments can take over a guest's. */
+export const canTakeOver = ({ accounts, bills, payments }, member) => accounts.some((it) => it.id === member && !isGuest(it))
+  && !bills.some((it) => member in it.net || member in it.due) && !payments.some((it) => [it.from, it.to].includes(member));
+
+/** @type {(props: ScreenProps, guest: string, member: string) => unknown} */
+export const takeOver = ({ id, group }, guest, member) =>
+  confirm(say("g-guest-sure", { name: nameOf(group, member), guest: nameOf(group, guest) })) && participate(id, { merge_guest: { guest, member } });
+
 /**
- * Asks about the first member who joined after some bills. That member may be a guest who now has a wallet.
+ * Asks about the first member who joined after some bills. A guest who now has a wallet would be charged twice, so that is asked first.
  * @param {ScreenProps & { trying: Trying[1] }} props
  */
-export function LateJoiner({ id, group, summary: { bills, accounts, payments }, trying }) {
-  const member = bills.flatMap((it) => it.late_joiners)[0];
+export function LateJoiner(props) {
+  const { id, group, summary, trying } = props;
+  const [newcomer, setNewcomer] = useState("");
+  const member = summary.bills.flatMap((it) => it.late_joiners)[0];
   if (!member) return null;
-  const earlier = bills.filter((it) => it.late_joiners.includes(member));
-  const isInvolved = bills.some((it) => member in it.net || member in it.due) || payments.some((it) => [it.from, it.to].includes(member));
-  const canMerge = !isInvolved && accounts.some((it) => it.id === member && !isGuest(it));
   const name = nameOf(group, member);
+  const guests = summary.accounts.filter((it) => isGuest(it) && !it.is_gone);
+  if (guests.length > 0 && member !== newcomer && canTakeOver(summary, member)) {
+    return html`<div key="guests" class="steps problem" role="status"><p><b>${say("g-guest-is", { name })}</b></p>
+      <div class="choices">${guests.map((it) => html`<button class="or" onClick=${trying(() => takeOver(props, it.id, member))}>${nameOf(group, it.id)}</button>`)}</div>
+      <button class="or" onClick=${() => setNewcomer(member)}>${say("g-guest-is-not")}</button></div>`;
+  }
   const answer = (/** @type {boolean} */ takesPart) => trying(() => participate(id, { earlier_bills: { member, takes_part: takesPart } }));
-  const merge = (/** @type {{ id: string, name: string }} */ guest) => html`<button class="text"
-    onClick=${trying(() => confirm(say("g-guest-sure", { name, guest: guest.name })) && participate(id, { merge_guest: { guest: guest.id, member } }))}>
-    ${say("g-guest-is", { name, guest: guest.name })}</button>`;
-  return html`<div class="steps problem" role="status"><p><b>${say("g-late", { name })}</b></p>
-    <p class="small">${earlier.map((it) => it.title).join(", ")}</p>
+  return html`<div key="bills" class="steps problem" role="status"><p><b>${say("g-late", { name })}</b></p>
+    <p class="small">${summary.bills.filter((it) => it.late_joiners.includes(member)).map((it) => it.title).join(", ")}</p>
     <div class="choices"><button class="or" onClick=${answer(false)}>${say("no")}</button>
-      <button class="do" onClick=${answer(true)}>${say("g-late-include")}</button></div>
-    ${canMerge && accounts.filter((it) => isGuest(it) && !it.is_gone).map(merge)}</div>`;
+      <button class="do" onClick=${answer(true)}>${say("g-late-include")}</button></div></div>`;
 }
 
 /** @param {ScreenProps & { own: object }} props */
@@ -68,10 +77,10 @@ export function NewRefund({ id, group, own, balance: { currency }, open }) {
       <input type="checkbox" checked=${among.includes(it.id)} onChange=${() => toggle(it.id)} />${nameOf(group, it.id)}</label>`)}</fieldset></${Screen}>`;
 }
 
-/** @param {ScreenProps & { bill: any, problem: string, back: () => void, remove: unknown }} props */
-export function RefundDetail({ group, bill, balance: { currency }, problem, back, remove }) {
+/** @param {ScreenProps & { bill: any, problem: string, back: () => void, remove: unknown, children: unknown }} props */
+export function RefundDetail({ group, bill, balance: { currency }, problem, back, remove, children }) {
   const receiver = bill.parts.find((/** @type {{ minor: number }} */ it) => it.minor > 0)?.member;
-  return html`<${Screen} title=${bill.title} problem=${problem} back=${back}>
+  return html`<${Screen} title=${bill.title} problem=${problem} back=${back}>${children}
     <div class="steps"><${Sum} kind="less" minor=${bill.minor} currency=${currency} />
       <p>${say("g-refund-to", { name: nameOf(group, receiver) })} · ${date(bill.at)}</p></div>
     <h2>${say("g-had")}</h2><ul>${Object.entries(bill.payers).map(([member, minor]) => html`<li class="part">

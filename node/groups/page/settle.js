@@ -56,7 +56,7 @@ function Debt(props) {
     ${remindedAt && html`<p class="soft small" role="status">${say("g-reminded", { time: shortDay(remindedAt) })}</p>`}
     <div class="choices"><button class="or" onClick=${() => open("Cash", { id, from, to })}>${say("g-in-cash")}</button>
       ${from === group.me && !isGuest(accountOf(summary, to)) && html`<button class="do" onClick=${() => open("Repay", { id, from, to })}>${say("g-pay-now")}</button>`}
-      ${to === group.me && html`<button class="or" onClick=${trying(remind)}>${say("g-remind")}</button>`}</div></div>`;
+      ${to === group.me && !isGuest(accountOf(summary, from)) && html`<button class="or" onClick=${trying(remind)}>${say("g-remind")}</button>`}</div></div>`;
 }
 
 /** @param {ScreenProps & { trying: Trying[1], payment: Payment }} props */

@@ -64,7 +64,7 @@ pub(crate) struct Expense {
     /// Whether later payments cover part of it, so that collecting it would charge someone twice.
     is_settling: bool,
     /// Whether it is money that came back: its one participant received it for the payers.
-    is_refund: bool,
+    pub(crate) is_refund: bool,
     /// The members who may still be included.
     pub(crate) late_joiners: Vec<String>,
 }

@@ -86,9 +86,13 @@ impl Group {
         if position(&people, member).is_none_or(|it| summary.involves(&people[it])) {
             return Err(Refusal::Missing);
         }
+        // Older wallets know no other kind of event, and show that the guest was removed.
+        let mut event = self.event(Kind::Leave, guest);
+        event.changes.insert("merged".to_owned(), [guest, member].map(str::to_owned));
         let written = vec![
             (about(&from.id, "device"), to.person.device.clone()),
             (about(&from.id, "gone"), member.to_owned()),
+            self.sign(&self.fresh_id(), &event),
         ];
         // The guest's shares count only where the member has no value of their own.
         let erased = self.document.bill_ids().map(|it| format!("b/{it}/w/{member}")).collect();
@@ -98,16 +102,28 @@ impl Group {
     fn share_earlier_bills(&mut self, member: &str, takes_part: bool) -> Result<(), Refusal> {
         let bills = self.summary().bills.into_iter();
         let earlier = bills.filter(|it| it.late_joiners.iter().any(|it| it == member));
-        let rows = earlier.map(|it| {
-            let id = it.heading.id;
-            ((format!("b/{id}/w/{member}"), u8::from(takes_part).to_string()), id)
-        });
-        if takes_part {
-            rows.into_iter()
-                .try_for_each(|(row, id)| self.commit(Kind::Edit, &id, (vec![row], Vec::new())))
-        } else {
-            self.write((rows.map(|(row, _)| row).collect(), Vec::new()))
+        let weight = |bill: &str, weight: &str| (format!("b/{bill}/w/{member}"), weight.to_owned());
+        if !takes_part {
+            let declined = earlier.map(|it| weight(&it.heading.id, "0"));
+            return self.write((declined.collect(), Vec::new()));
         }
+        for bill in earlier {
+            let id = bill.heading.id;
+            let written = if bill.is_refund {
+                let among = bill.payers.into_keys().chain([member.to_owned()]).collect();
+                let payers = self.equal_payers(bill.heading.minor, among);
+                vec![weight(&id, "0"), (format!("b/{id}/to"), payers)]
+            } else {
+                vec![weight(&id, "1")]
+            };
+            self.commit(Kind::Edit, &id, (written, Vec::new()))?;
+        }
+        Ok(())
+    }
+
+    fn equal_payers(&self, minor: u64, among: Vec<String>) -> String {
+        let parts = divide(minor, &vec![1; among.len()]);
+        self.document.encode_payers(&among.into_iter().zip(parts).collect())
     }
 
     /// A refund is a bill in reverse: those who get a part have paid it for the receiver.
@@ -125,20 +141,19 @@ impl Group {
         if minor == 0 || among.is_empty() {
             return Err(Refusal::Empty);
         }
-        let parts = divide(minor, &vec![1; among.len()]);
-        let payers = self.document.encode_payers(&among.into_iter().zip(parts).collect());
-        let (id, weight) = (self.fresh_id(), format!("w/{to}"));
+        let id = self.fresh_id();
         let fields = [
             ("made", made),
             ("title", title),
             ("sum", sum(minor)?),
-            ("to", payers),
-            (&weight, "1".to_owned()),
+            ("to", self.equal_payers(minor, among)),
             ("asked", FIXED.to_owned()),
             ("kind", REFUND.to_owned()),
         ];
         let written = fields.map(|(field, text)| (format!("b/{id}/{field}"), text));
-        self.commit(Kind::Add, &id, (written.into(), Vec::new()))
+        let weight = |it| (format!("b/{id}/w/{it}"), u8::from(it == to).to_string());
+        let written = written.into_iter().chain(present.iter().map(weight)).collect();
+        self.commit(Kind::Add, &id, (written, Vec::new()))
     }
 }
 
@@ -146,9 +161,8 @@ impl crate::document::Document {
     /// Lists the members who joined after a bill, and about whose share nobody has decided.
     pub(crate) fn late_joiners(&self, bill: &Bill, people: &[view::Person]) -> Vec<String> {
         let id = &bill.heading.id;
-        let is_closed = bill.heading.is_asked
-            || self.text(&format!("b/{id}/kind")) == REFUND
-            || bill.items.iter().any(|it| it.id.starts_with(EXACT));
+        let is_closed =
+            bill.heading.is_asked || bill.items.iter().any(|it| it.id.starts_with(EXACT));
         let weights = format!("b/{id}/w/");
         let late = people.iter().zip(&bill.parts).filter(|(it, part)| {
             !is_closed

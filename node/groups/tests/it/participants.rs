@@ -34,6 +34,7 @@ fn member_takes_over_a_guest_only_without_shares_of_their_own() {
     sync(&mut all, &mut board);
     assert_eq!(all[1].balances(), [450, -450]);
     assert_eq!(all[1].summary()["accounts"][1]["id"], ravi);
+    assert_eq!(all[1].history()[0]["changes"]["merged"], json!([guest, ravi]));
 }
 
 #[test]
@@ -64,6 +65,20 @@ fn refund_is_owed_to_those_who_share_it() {
     sync(&mut all, &mut board);
     assert_eq!(all[2].balances(), [400, -200, -200]);
     assert_eq!(all[2].summary()["bills"][0]["is_refund"], true);
+    assert_eq!(all[2].summary()["bills"][0]["late_joiners"], json!([]));
+}
+
+#[test]
+fn late_joiner_shares_an_earlier_refund() {
+    let ([mut asha], _) = phones(["Asha"]);
+    asha.add(1_200);
+    let me = asha.id.clone();
+    let refund = json!({ "title": "Deposit", "minor": 600, "at": 5, "to": me, "among": [me] });
+    asha.ok(json!({ "participate": { "refund": refund } }));
+    let answer = json!({ "member": add_guest(&mut asha, "Dadi"), "takes_part": true });
+    asha.ok(json!({ "participate": { "earlier_bills": answer } }));
+    assert_eq!(asha.balances(), [300, -300]);
+    assert!(list(&asha.summary()["bills"]).iter().all(|it| it["late_joiners"] == json!([])));
 }
 
 #[test]

@@ -154,8 +154,10 @@ fn group_takes_a_guest_a_late_joiner_and_a_refund() {
     bilal.press("Pay somebody").unwrap();
     paste(&bilal, asha.run("return window.copied").unwrap().as_str().unwrap());
     bilal.press("Join").unwrap();
-    asha.sees("Bilal joined later").unwrap();
+    asha.sees("Bilal has joined. Are they one of these friends?").unwrap();
     keep(&asha, "group-late");
+    asha.press("No, somebody else").unwrap();
+    asha.sees("Bilal joined later").unwrap();
     press_all(&["Include", "Money that came back"]);
     asha.write("[name=title]", "Deposit").unwrap();
     asha.write("[name=sum]", "300").unwrap();
@@ -163,4 +165,6 @@ fn group_takes_a_guest_a_late_joiner_and_a_refund() {
     asha.press("Record").unwrap();
     bilal.sees("You owe\n₹200").unwrap();
     keep(&bilal, "group-refunded");
+    bilal.press("Changes").unwrap();
+    bilal.sees("Asha added Dadi").unwrap();
 }
