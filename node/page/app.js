@@ -156,7 +156,7 @@ function Wallet() {
   // The first screen keeps what is typed; all others begin anew with each visit.
   const key = at.screen === "Home" ? language : `${language} ${at.visit}`;
   const all = { ...bank, ...known, ...news, ...at, route: at, list, lastBalance, family, claims, freshness, isAway, isNear: known.own?.boxes.length > 0, go, look, later };
-  return html`<${Toast} arrived=${Screen !== Home && !news.arrived?.stays && news.arrived} /><${Screen} key=${key} ...${all} />
+  return html`<${Toast} arrived=${Screen !== Home && !news.arrived?.stays && news.arrived} list=${list} /><${Screen} key=${key} ...${all} />
     ${platform.Overlay && html`<${platform.Overlay} key="overlay" ...${all} />`}`;
 }
 

@@ -2,9 +2,10 @@
 
 import { html, useEffect, useRef, useState } from "/page/vendor/preact.js";
 import { Icon, Marks, Seal, Small, Sum, Yet } from "/page/parts.js";
-import { called, isPayment, latest, paidVia, spoken, sureness, why } from "/page/payment.js";
+import { called, isPayment, latest, memoOf, paidVia, spoken, sureness, why } from "/page/payment.js";
 import { sells } from "/page/role.js";
-import { close, end, openSale, pays } from "/page/sale.js";
+import { unexpected } from "/page/sale-cards.js";
+import { close, end, isOtherSale, openSale, pays } from "/page/sale.js";
 import { announce, speakAloud } from "/page/sound.js";
 import { clock, money, say } from "/page/words.js";
 
@@ -49,7 +50,7 @@ const paidIn = ({ lines, currency }) => lines.filter((it) => it.what === "counte
   ({ ref: `${minor}-${at}`, direction: "in", kind: "payment", state: "settled", amount_minor: minor, currency, time: at, who: say("line-counter") }));
 
 /** Many payments as one. */
-const together = (all) => ({ ...all[0], id: undefined, ref: `many-${idOf(all[0])}`, name: undefined, who: say("in-many", { count: all.length }),
+const together = (all) => ({ ...all[0], id: undefined, ref: `many-${idOf(all[0])}`, name: undefined, memo: undefined, request: undefined, who: say("in-many", { count: all.length }),
   amount_minor: all.reduce((sum, it) => sum + it.amount_minor, 0) });
 
 const sumOf = (payment) => money(payment.amount_minor, payment.currency);
@@ -118,8 +119,16 @@ export function useArrived({ payments, credits, isHeard, account }, at, go) {
   return { arrived, received, seen };
 }
 
+/** Warns of money that must not pass for the current customer's. */
+function Caution({ payment, list }) {
+  const word = unexpected(list).find((it) => idOf(it.payment) === idOf(payment))?.word;
+  const isEarlier = payment.kind === "payment" && openSale() && isOtherSale(payment, openSale());
+  return (word || isEarlier) && html`<${Yet}>! ${say(word ? `${word}-short` : "earlier-sale")}</${Yet}>`;
+}
+
 /** Above any other screen, and above a sum that is being typed. It is pressed through: whoever types goes on. */
-export const Toast = ({ arrived }) => html`<div role="status">${arrived && html`<p class="arrived"><${Icon} name="tick" /><span><b>${sumOf(arrived)}</b> ${who(arrived)}</span></p>`}</div>`;
+export const Toast = ({ arrived, list }) => html`<div role="status">${arrived && html`<div class="arrived"><${Icon} name="tick" />
+  <div><b>${sumOf(arrived)}</b> ${who(arrived)}<${Caution} payment=${arrived} list=${list} /></div></div>`}</div>`;
 
 /** The money is there. It takes the place of the cover; the keypad stays. */
 export function Received({ arrived, list, name, go, children }) {
@@ -128,7 +137,8 @@ export function Received({ arrived, list, name, go, children }) {
   return html`<header key=${idOf(arrived)} class="got ${sure ? "green" : ""}"><div class="bar"><h1>${name}</h1>${children}</div>
     <div class="came" role="status">${sure ? html`<${Seal} kind="live ${payment.state === "settled" ? "solid" : ""}"><${Icon} name="tick" /></${Seal}>` : html`<${Yet}>${say(ended ? "nothing" : "under-review")}</${Yet}>`}
       <p class="stacked"><${Sum} text=${sumOf(payment)} kind=${ended ? "gone" : ""} /> <b class=${who(payment).length > 32 ? "small" : "name"}>${who(payment)}</b></p></div>
-    <div class="how"><p><${Marks} payment=${payment} /> ${clock(payment.time)} · ${ended ? why(payment) : text}</p>
+    <${Caution} payment=${payment} list=${list} />
+    <div class="how"><p><${Marks} payment=${payment} /> ${[clock(payment.time), memoOf(payment), ended ? why(payment) : text].filter(Boolean).join(" · ")}</p>
       <${Small} kind="" icon="say" text=${say("again")} onClick=${() => speakAloud(spoken(sumOf(payment), payment.name))} /></div>
     <div class="head"><button class="text" onClick=${() => go("History")}>${say("history")}</button>
       ${payment.id && !sureness(payment).disputed && payment.state !== "settled" && html`<button class="text" onClick=${() => go("Detail", { payment, shown: true })}>${say("receipt-code")}</button>`}</div></header>`;

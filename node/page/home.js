@@ -95,7 +95,7 @@ export function Home(all) {
   const getPaid = (kind, then) => html`<button class=${kind} onClick=${then}><${Icon} name="code" />${say("get-paid")}</button>`;
   // Whatever comes and goes is below the buttons, so that none changes its place.
   if (!types) {
-    return html`<section class="screen home payer"><${Toast} arrived=${!arrived?.stays && arrived} />${cover}
+    return html`<section class="screen home payer"><${Toast} arrived=${!arrived?.stays && arrived} list=${list} />${cover}
       <div class="body">${own && html`<${Shortcuts} screens=${EVERYDAY} go=${go} />`}</div>${status}
       <div class="body"><${Problem} text=${problem} />${waits}<${RecentPayees} payees=${own ? recentPayees(list, RECENT) : []} go=${go} />
         ${isAway && html`<p class="away"><${Icon} name=${isNear ? "box" : "off"} />${say(`${isNear ? "near" : "away"}${balance.can_pay_in_parts_minor > 0 ? "" : "-empty"}`)}</p>`}
@@ -115,7 +115,7 @@ export function Home(all) {
   const entryPoints = !list.some((it) => it.kind === "payment") && externalFeature?.entryPoints(go);
   const main = isTold && arrived.stays ? html`<button class="do" onClick=${next}>${say(sells ? "next" : "done")}</button>` : getPaid("do", show);
   // Whatever comes and goes above, no key moves under a finger.
-  return html`<section class="screen till">${!isTold && html`<${Toast} arrived=${arrived} />`}
+  return html`<section class="screen till">${!isTold && html`<${Toast} arrived=${arrived} list=${list} />`}
     <div class="above">${told || html`${cover}
       <div class="body"><div class="head">${latest}${history}</div>${waits[0] || entryPoints}</div>${status}
       <div class="middle ${text || memo || problem ? "" : "unused"}"><${Sum} as="h1" text=${typing(text, currency)} aria-live="polite" />

@@ -197,7 +197,7 @@ export function Confirm({ own, uri, asked, typed, balance, payments, credits, ac
   let hint = wrong || (sum.trim() && entered === 0 ? say("type-sum") : obstacle);
   // Nothing is known before the sum is: the account may pay it.
   if (minor === 0 && !sum.trim() && known && !own.frozen) hint = "";
-  if (isOver) hint = `${say("over", { time: clock(asked.expires) })} ${own?.online ? "" : say("over-clock")}`;
+  if (isOver) hint = `${say("over", { time: clock(asked.expires) })} ${own?.online ? "" : say("over-clock", { time: clock(now) })}`;
   if (asked.is_own) hint = say("refused-own");
   if (paid) hint = say("paid-before");
   // The newer part of the limit ends the older one, until the bank gives the next.

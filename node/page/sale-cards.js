@@ -16,7 +16,7 @@ const [UNEXPECTED_S, UNPAID_S] = [14 * 86_400, 86_400];
 const kept = () => JSON.parse(localStorage.getItem(KEPT) ?? "[]");
 
 /** @param {any[]} list Returns the payments for a cancelled sale, and the second payments of a sale, each with its word key. */
-function unexpected(list) {
+export function unexpected(list) {
   const [since, unwanted, decided, paid] = [bankNow() - UNEXPECTED_S, cancelled(), kept(), new Set()];
   const sales = list.filter((it) => it.time > since && it.direction === "in" && it.kind === "payment" && it.request && !it.elsewhere);
   return sales.filter((it) => sureness(it).sure && it.returned_minor === 0).reverse().flatMap((payment) => {

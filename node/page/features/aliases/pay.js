@@ -34,7 +34,7 @@ const fold = (text) => text.trim().toLowerCase().normalize();
  * @param {ScreenProps & { who?: string, name?: string, typed?: Typed }} props `who` was scanned, pasted or partly typed on the
  *   previous screen. With a `name`, it is somebody who was paid before.
  */
-export function PayTo({ who: initial = "", name, typed, go }) {
+export function PayTo({ who: initial = "", name, typed, isAway, go }) {
   const [who, setWho] = useKept("who", initial);
   const { isBusy, problem, run } = useRequest();
   const isAutomatic = Boolean(name) || ALIAS_LINK.test(initial);
@@ -53,7 +53,7 @@ export function PayTo({ who: initial = "", name, typed, go }) {
   }
   return html`<${FormScreen} submit=${() => find(who)}><${Bar} title=${say("pay")} />
     <div class="body grows"><${Field} name="who" label=${say(paysCodes() ? "alias-who-upi" : "alias-who")} value=${who} set=${setWho} />
-      ${problem ? html`<${Problem} text=${problem} />` : html`<p class="soft small">${say("alias-find-why")}</p>`}</div>
+      ${problem ? html`<${Problem} text=${problem} />` : html`<p class="soft small">${say(isAway ? "alias-offline" : "alias-find-why")}</p>`}</div>
     <${Dock}>${backButton}<button class="do" disabled=${isBusy}>${say("alias-find")}</button></${Dock}></${FormScreen}>`;
 }
 

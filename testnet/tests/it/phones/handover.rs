@@ -110,6 +110,20 @@ impl Till<'_> {
         self.promised += rupees;
     }
 
+    /// A late payment must not pass for the open sale, which has the same amount.
+    fn pay_after_the_shop_has_moved_on(&self, button: &str, warning: &str) {
+        let picture = self.bank.dir().join("code.png");
+        ask(&self.shop, "30", "tea", &picture);
+        self.scan_sale(30);
+        self.shop.press(button).unwrap();
+        ask(&self.shop, "30", "tea", &picture);
+        self.payer.press("Pay ₹30").unwrap();
+        self.shop.sees(warning).unwrap();
+        keep(&self.shop, &format!("handover-late-{button}"));
+        self.shop.press("Next customer").unwrap();
+        self.payer.press("Done").unwrap();
+    }
+
     /// With both phones online again, the shop has every sale, and is asked about the cancelled one.
     fn settle(&self, cancelled: Option<u64>) {
         until("the bank has paid every sale", || self.takings() == self.promised);
@@ -173,4 +187,6 @@ fn screens_agree_with_the_money_in_every_link_state() {
     }
     let total = till.promised;
     till.shop.sees(&format!("today ₹{},{:03}", total / 1_000, total % 1_000)).unwrap();
+    till.pay_after_the_shop_has_moved_on("Next customer", "For an earlier sale, not this one");
+    till.pay_after_the_shop_has_moved_on("Cancel", "For a sale that you cancelled");
 }
