@@ -120,7 +120,7 @@ class Setup(WalletTest):
         asha.check_layout("welcome")
         asha.paste("textarea", self.world.bank.invite("Asha"))
         asha.sees("Saraswati Bank invites you")
-        asha.press("I pay", "Join")
+        asha.press("Join to pay")
         asha.sees("Read this to your bank")
         self.assertTrue(all(action["on"] for action in asha.actions("secure")))
         self.world.bank.command("confirm", asha.text(".digits"))
@@ -172,7 +172,7 @@ class Setup(WalletTest):
         asha.sees("जाँचें सफल")
         asha.check_layout("self-test-hi")
         asha.command("/back", {})
-        asha.press("₹", "सूचनाएँ")
+        asha.press("वापस", "₹", "सूचनाएँ")
         self.assertEqual(asha.press_for("रकम बोलकर बताएँ", "speak")["language"], "hi")
         asha.check_layout("notify-hi")
 
@@ -219,7 +219,7 @@ class Setup(WalletTest):
         self.configure_bank('integrity_restrict = "root"')
         asha = self.app(self.world.phone("Asha", signals=["root"]))
         asha.open(f"{asha.phone.url}#{self.world.bank.invite('Asha').partition('#')[2]}")
-        asha.press("Join")
+        asha.press("Join to sell")
         self.world.bank.command("confirm", wait_for("the digits", lambda: asha.text(".digits")))
         asha.press("No offline limit on this phone")
         asha.sees("You can still get paid")
@@ -231,7 +231,7 @@ class Setup(WalletTest):
         asha.sees("This phone is stopped")
         asha.press("Pay somebody")
         asha.paste("textarea", self.world.bank.invite("Asha Devi"))
-        asha.press("Begin again", "Join")
+        asha.press("Begin again", "Join to sell")
         asha.sees("Read this to your bank")
 
     def test_the_web_page_offers_the_app_on_android(self) -> None:
@@ -305,7 +305,7 @@ class Payments(WalletTest):
             asha.press(f"Pay ₹{amount}")
             wait_for("the signature", lambda: "Not now" not in asha.text())
             asha.check_layout(f"sending-{amount}")
-            asha.sees("Not paid yet")
+            asha.sees("Do not pay again")
             self.assertEqual(asha.has_shown("Sending by Bluetooth"), searches)
             asha.phone.scan(link.geturl())  # The phones touch while the payer holds up the code.
             wait_for("the tap to be ignored", lambda: asha.has_shown("Another code was not opened"))
@@ -385,9 +385,9 @@ class Payments(WalletTest):
         asha.paste("[name=handle]", "asha.tea")
         asha.press("Make the alias")
         self.assertIn("asha.tea", asha.press_for("Copy link", "copy")["text"])
-        asha.press("Done", "Back", "You have", "Family")
+        asha.press("Done", "Back", "Family")
         asha.sees("Let family pay")
-        asha.press("Back", "You have", "Statements", "Download")
+        asha.press("Back", "Statements", "Download")
         asha.sees("Excel")
         # Only delegates and minors have a screen that loads this feature.
         asha.run("return import('/page/lazy.js').then((it) => it.loadFeature('offline-key')).then(() => null)")
@@ -420,7 +420,7 @@ class Payments(WalletTest):
         self.assertIn(f"{self.world.bank.origin}/#group=", invitation)
         asha.await_flag("secure", True)
         self.assertEqual(asha.tag(), "")
-        meera.press("Back", "Pay somebody")
+        meera.press("Back", "Back", "Pay somebody")
         meera.paste("textarea", invitation)
         meera.press("Join")
         asha.sees("Meera")
@@ -440,7 +440,7 @@ class Payments(WalletTest):
         meera.sees("Friday")
 
         self.world.bank.process.kill()
-        meera.press("Back", "All payments", "Your account")
+        meera.press("Back", "Back", "All payments", "Your account")
         meera.sees("Your bank cannot be reached now")
         self.configure_bank("")
 
@@ -483,7 +483,9 @@ class Interruptions(WalletTest):
         asha.sees("Take the lock off")
         asha.press("Back", "Groups", "Friday", "Dinner")
         asha.sees("₹600")
-        asha.command("/back", {})
+        for screen in ("New bill", "New group", "Your money", "Pay somebody"):
+            asha.command("/back", {})
+            asha.sees(screen)
         asha.run(LOSE_ANSWERS, "/v1/account/payments")
         asha.phone.set_online(True)
         asha.press("Ask again")
