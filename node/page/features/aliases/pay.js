@@ -31,8 +31,8 @@ const paysCodes = () => offer?.rails.some(({ tariffs }) => tariffs.some((it) => 
 const fold = (text) => text.trim().toLowerCase().normalize();
 
 /**
- * @param {ScreenProps & { who?: string, name?: string, typed?: Typed }} props `who` was scanned, pasted or partly typed on the
- *   previous screen. With a `name`, it is somebody who was paid before.
+ * @param {ScreenProps & { who?: string, name?: string, typed?: Typed, isAway: boolean }} props `who` was scanned, pasted or partly
+ *   typed on the previous screen. With a `name`, it is somebody who was paid before.
  */
 export function PayTo({ who: initial = "", name, typed, isAway, go }) {
   const [who, setWho] = useKept("who", initial);
