@@ -324,8 +324,10 @@ async fn reported_problem_becomes_one_complaint() {
         assert_eq!(call["said"]["text"], format!("Charged twice\n\nPayment {}", "ab".repeat(32)));
         assert_eq!(report(" ").0, 400);
         assert_eq!(asha.post("/v1/payments/x/problems", &json!({ "text": "a" })).0, 404);
-        let last = (0..10).map(|it| report(&it.to_string()).1).last().unwrap();
-        assert_eq!(last["code"], "many-reports");
+        for number in 2..=10 {
+            assert!(report(&number.to_string()).1["id"].is_string());
+        }
+        assert_eq!(report("11").1["code"], "many-reports");
     })
     .await;
 }

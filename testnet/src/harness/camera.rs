@@ -39,7 +39,7 @@ pub fn film_blurred(path: &Path, codes: &[&str]) -> Result<()> {
 }
 
 /// Shrinks a picture to three quarters, turns it by `tilt` radians, and blurs it by about 1.4 pixels.
-#[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss, clippy::cast_precision_loss)] // Pixels.
+#[expect(clippy::float_arithmetic, reason = "pixels, not money")]
 fn degrade(sharp: &[u8], tilt: f32) -> Vec<u8> {
     let (width, height) = SIZE;
     let centre = (width as f32 / 2.0, height as f32 / 2.0);
