@@ -19,7 +19,8 @@ use axum::{Json, Router};
 use hundi_node::api::described::{Routes, describe_operation};
 use std::sync::Arc;
 
-/// Stricter than the wallet's: no WebAssembly, workers, other origins or Trusted Types policies.
+/// Stricter than the wallet's: no workers, other origins or Trusted Types policies. WebAssembly is
+/// for the QR decoder, which reads offline payments.
 const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self'; \
     img-src 'self'; connect-src 'self'; worker-src 'none'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; \
     require-trusted-types-for 'script'; trusted-types 'none'";

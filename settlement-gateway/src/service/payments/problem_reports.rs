@@ -32,6 +32,8 @@ struct ReportProblem {
 #[derive(Serialize, ToSchema)]
 struct ProblemReport {
     id: String,
+    /// `open` or `answered`.
+    status: &'static str,
     /// The day by which the bank answers, such as `2026-12-28`.
     answer_by: Option<String>,
 }
@@ -71,9 +73,9 @@ async fn report(
             found => Ok(found.cloned()),
         }
     });
-    let Complaint { id, answer_by, .. } = stored.await?.ok_or_else(|| {
+    let Complaint { id, answer_by, answer, .. } = stored.await?.ok_or_else(|| {
         Problem::conflict(format!("you have {OPEN_MAX} unanswered reports: call your bank"))
             .with_code("many-reports")
     })?;
-    Ok(ProblemReport { id, answer_by })
+    Ok(ProblemReport { id, status: answer.map_or("open", |_| "answered"), answer_by })
 }
