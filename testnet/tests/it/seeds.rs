@@ -330,3 +330,36 @@ fn a_lost_phone_opens_a_payment() {
     });
     holds(180_898_143_775_730, parts);
 }
+
+/// The auditor took a release for early although a later grant had ended the first, because a clone's close came afterwards.
+#[test]
+#[ignore = "long: a simulated morning"]
+fn close_arrives_after_a_later_grant() {
+    let parts = json!({
+        "nodes": 14, "minutes": 60, "visits": true,
+        "radio": [38, 10, 50, 20, 85, 4],
+        "faults": { "crash": 6, "clock-drift": 2, "partition": 1, "jam": 1 },
+        "adversaries": ["cloned-phone", "replayer", "stale-checkpoint", "sweeper"],
+        "ways": {
+            "online": 3, "away": 2, "away_days": 3, "steady_percent": 30, "standing": 6, "cash": 16,
+        },
+    });
+    holds(277_926_685_884_907, parts);
+}
+
+/// The checker expected a notification for a phone whose enrolment the restored books had lost.
+#[test]
+#[ignore = "long: a simulated morning"]
+fn restored_books_lack_the_payee() {
+    let parts = json!({
+        "nodes": 16, "minutes": 60, "visits": true,
+        "radio": [46, 22, 100, 88, 53, 3],
+        "faults": {
+            "crash-unsynced": 9, "clock-jump": 2, "partition": 1, "jam": 1, "gateway-crash": 2,
+            "new-phone": 2, "bank-restored": 1,
+        },
+        "adversaries": ["refund-launderer", "false-total", "forker"],
+        "ways": { "standing": 7, "cash": 20 },
+    });
+    holds(43_357_556_849_020, parts);
+}

@@ -38,13 +38,14 @@ fn too_early(bank: &Bank<'_>, release: &Release) -> Option<&'static str> {
     if grant.flags == 1 {
         return Some("before the end of claims of a bearer grant");
     }
-    let promised = match bank.intake.closes.get(&key) {
-        Some((step, _)) if *step > release.step => return Some("before its close came"),
-        Some((_, total)) => *total,
-        None => match promised_before(bank, release) {
-            Some(total) => total,
-            None => return Some("before the end of claims, and it was not closed"),
-        },
+    let close = bank.intake.closes.get(&key);
+    // A later grant ends this one, even if the close is still on its way.
+    let closed = close.filter(|(step, _)| *step <= release.step).map(|(_, total)| *total);
+    let Some(promised) = closed.or_else(|| promised_before(bank, release)) else {
+        return Some(match close {
+            Some(_) => "before its close came",
+            None => "before the end of claims, and it was not closed",
+        });
     };
     let short = release.left < i128::from(promised) - release.settled;
     short.then_some("and what is left is less than was promised")

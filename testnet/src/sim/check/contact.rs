@@ -150,9 +150,11 @@ impl World {
             for (id, payee) in &books.knowledge.payees {
                 let settled = books.outcomes.get(id) == Some(&Outcome::Settled);
                 let node = keys.get(payee).filter(|_| payee.bank == host.number && settled);
-                let Some(node) = node.filter(|_| !self.truth.taken_back.contains(id)) else {
-                    continue;
-                };
+                // Books that were resumed without the payee's enrolment cannot notify it.
+                let is_forgotten = self.truth.contradicting.contains(&host.number)
+                    && host.bank.as_ref().is_some_and(|it| !it.authors().contains_key(&payee.key));
+                let is_excused = is_forgotten || self.truth.taken_back.contains(id);
+                let Some(node) = node.filter(|_| !is_excused) else { continue };
                 let device = &self.nodes[*node as usize].device;
                 let view = device.engine.as_ref().and_then(|it| it.payment(id, &device.disk));
                 let state = view.map(|view| view.state);

@@ -217,6 +217,23 @@ fn a_reserve_returns_by_its_close_only() {
 }
 
 #[test]
+fn later_grant_releases_a_reserve_whose_close_arrives_afterwards() {
+    let (mut world, mut people, _) = good_day();
+    let payer = &mut people[0];
+    let draft = Draft { kind: 4, amount: 0, ..payer.next(1, 0) };
+    let close = world.sign(&payer.keys, &draft, &[]);
+    payer.follow(&draft, &close);
+    world.grant(payer, &terms(2, 1_000, 0));
+    let draft = Draft { kind: 4, amount: 0, spent_total: 0, ..payer.next(2, 0) };
+    let later = world.sign(&payer.keys, &draft, &[]);
+    world.arrive(&later.bytes);
+    let reserve = Account::Reserve { author: payer.author(), serial: 1 };
+    world.post(None, &[(reserve, -850), (Account::Customer(payer.customer), 850)]);
+    world.arrive(&close.bytes);
+    holds(&world.facts());
+}
+
+#[test]
 fn a_bearer_grant_has_no_guarantee_and_returns_late() {
     let mut world = World::new();
     let people = [11, 12, 13].map(|number| world.person(number));
