@@ -1,7 +1,7 @@
 //! The gateway's clock: movable in tests and in a sandbox, and nowhere else.
 
 use crate::command_line::{self, Process, connect, fails};
-use crate::counter::customer;
+use crate::counter::{code, customer};
 use crate::gateway::{DAY, Running, advance, audited, exhaust, init, open};
 use hundi_gateway::config::BackOffice;
 use serde_json::json;
@@ -100,5 +100,32 @@ async fn short_clock_jump_expires_nothing_dates_nothing_and_grants_nothing() {
         }
     });
     test.await;
+    gateway.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sale_is_paid_once_in_the_first_minutes_after_a_long_outage() {
+    let dir = tempfile::tempdir().unwrap();
+    let home = init(&dir.path().join("bank"));
+    let gateway = Running::start(&home).await;
+    let before = gateway.with(|bank| open(bank, "Shop", 12, 100, 50).0);
+    let (shop, clock) = (before.await, gateway.clock.clone());
+    gateway.stop().await;
+
+    clock.offset().unwrap().advance((5 * DAY).try_into().unwrap());
+    let expires = u32::try_from(clock.now()).unwrap() + 600;
+    let (gateway, people) = Running::start_by(&home, BackOffice::default(), None, clock).await;
+    let after = gateway.with(move |bank| {
+        let (kiran, _) = customer(bank, &people, "Kiran", "98765 43211", 2_000);
+        let status = bank.read("/v1/status");
+        assert_eq!(status["clock_doubted"], true);
+        let code = code(&shop, status["network"].as_str().unwrap(), Some(700), expires);
+        let (meena, _) = customer(bank, &people, "Meena", "98765 43212", 2_000);
+        let body = json!({ "to": code, "amount_minor": 700 });
+        let codes =
+            [kiran, meena].map(|it| it.move_by("sale", "/v1/payments", &body).1["code"].clone());
+        assert_eq!(codes, [json!(null), json!("code-paid")]);
+    });
+    after.await;
     gateway.stop().await;
 }

@@ -45,7 +45,7 @@ async fn preview(Call { app, by: me, .. }: Call, body: FindPayee) -> Result<Paye
     match found
         .request
         .as_ref()
-        .map(|asked| (asked, payment_codes::single_use_reference(asked, app.clock.now())))
+        .map(|asked| (asked, payment_codes::single_use_reference(&app, asked)))
     {
         Some((asked, Some(sale))) => match lookup::read(&app, PaymentId(sale)).await {
             Ok(paid) if owns_account(&me, &paid.from) => {
@@ -144,8 +144,7 @@ pub(crate) async fn find_original(
     body: &Pay,
 ) -> Result<Option<Payment>, Problem> {
     let asked = payees::decode_payment_code(app, &body.to).ok();
-    let sale =
-        asked.as_ref().and_then(|it| payment_codes::single_use_reference(it, app.clock.now()));
+    let sale = asked.as_ref().and_then(|it| payment_codes::single_use_reference(&app, it));
     let mut once = None;
     match payees::identify(app, me.actor(), &body.to, &[]).await {
         Ok(Identified::Alias(alias)) => {
@@ -215,7 +214,7 @@ async fn submit_payment(
     // distant expiry, so they look single-use on their last day.
     let sale = match &resolved_payee.request {
         Some(asked) if lookup::find_posted(app, key).await?.is_none() => {
-            let sale = payment_codes::single_use_reference(asked, app.clock.now());
+            let sale = payment_codes::single_use_reference(app, asked);
             match sale {
                 Some(sale) if lookup::find_posted(app, sale).await?.is_some() => {}
                 Some(_) => payment_codes::check(app, asked).await?,

@@ -29,7 +29,12 @@ const PAYMENTS_MAX: usize = 2_000;
 const REFERENCE_PREFIX: [u8; 4] = *b"code";
 
 /// Returns the payment reference for a single-use code, or `None` for a reusable code.
-pub(crate) fn single_use_reference(payment_request: &PaymentRequest, now: u64) -> Option<[u8; 16]> {
+pub(crate) fn single_use_reference(
+    app: &Service,
+    payment_request: &PaymentRequest,
+) -> Option<[u8; 16]> {
+    // The payee dated the code. By a clock that lags its own, every code would look reusable.
+    let now = app.clock.for_devices().now();
     let is_single_use = !payment_request.request.is_standing()
         && u64::from(payment_request.expires) <= now + SALE_SECONDS;
     is_single_use.then(|| {

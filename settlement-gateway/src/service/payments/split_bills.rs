@@ -153,7 +153,7 @@ async fn draft(
     app.cache.check_lookup_rate(&me.key)?;
     let named = payees::resolve_payee(app, me, &body.to, &[own.currency]).await?;
     if named.request.as_ref().is_some_and(|it| {
-        payment_codes::single_use_reference(it, app.clock.now()).is_some() || it.amount.is_some()
+        payment_codes::single_use_reference(app, it).is_some() || it.amount.is_some()
     }) {
         // Reject a QR code for a single sale. A split bill would not mark it as paid, so the
         // merchant would not be notified and the code could be paid again.
