@@ -38,6 +38,7 @@ export function understand({ path, body, answer }) {
   if (of === "external-payments") return { kind: `external-${verb}`, parts: { external: decodeURIComponent(id), ...parts } };
   if (verb === "links") return { kind: "accounts-links", parts: { ...named, other: parts.account } };
   if (of === "reviews" && answer?.matter === "held") return { kind: `reviews-${verb === "clear" ? "release" : "refuse"}`, parts: named };
+  if (of === "restore" && parts.source === "rebuild") return { kind: "rebuild", parts };
   // A command hands over another bank's file as it is.
   if (of === "clearings" && rest.length === 0) return { kind: "clearings-take", parts };
   return { kind: of === "operations" ? kind : [of, verb].filter(Boolean).join("-"), parts: { ...named, ...parts } };

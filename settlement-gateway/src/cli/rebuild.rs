@@ -125,15 +125,11 @@ pub(super) fn rebuild(home: &Home, args: RebuildArgs) -> Result<Report, Failure>
         let was = if run == Run::Dry { "would be" } else { "was" };
         report.text += &format!("OPERATIONS   {} {was} imported\n", file.display());
     }
-    let advice = match books.operations[..] {
-        [] => {
-            "Without an operations file, cash, online payments and transfers made after the account export cannot be recovered: enter them again. Vouchers, tokens, pauses and revocations from that period are lost too"
-        }
-        _ => {
-            "Cash, online payments and transfers from the last second before the failure may be missing: check the last slips"
-        }
-    };
-    report.text += &paragraph("", advice);
+    if run == Run::Dry && books.operations.is_empty() {
+        let advice = "Without an operations file, cash, online payments and transfers made after \
+                      the backup or account export cannot be recovered";
+        report.text += &paragraph("", advice);
+    }
     if run == Run::Real {
         let gaps = gaps::find(home, &settings).map_err(failure)?;
         add_unrecovered(&mut report, &gaps.unnamed);

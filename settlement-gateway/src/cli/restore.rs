@@ -54,6 +54,11 @@ pub(super) fn execute(dir: &Path, args: RestoreArgs) -> Result<Report, Failure> 
     let mut add = |label, text: &str| shown += &paragraph(label, text);
     add("audit        ", if restored.findings.is_empty() { "passed" } else { "FAILED" });
     restored.findings.iter().for_each(|finding| add("FOUND        ", finding));
+    if restored.is_clock_doubted {
+        let now = show_moment(Clock::system().now());
+        let advice = "If that is wrong, correct it before you start the gateway";
+        add("CLOCK        ", &format!("this machine's clock shows {now}. {advice}"));
+    }
     if let Some(folder) = &restored.set_aside {
         let advice = "Delete it once you have checked the bank: erasures do not reach it";
         add("set aside    ", &format!("the previous books are in {}. {advice}", folder.display()));
@@ -77,6 +82,7 @@ pub(super) fn execute(dir: &Path, args: RestoreArgs) -> Result<Report, Failure> 
         "events": restored.events,
         "head": restored.head.to_string(),
         "last_event_at": restored.last_event_at,
+        "clock_doubted": restored.is_clock_doubted,
         "findings": restored.findings,
         "set_aside": restored.set_aside,
         "dry_run": args.dry_run,

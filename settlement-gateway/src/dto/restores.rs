@@ -30,7 +30,7 @@ pub struct RestoreTask {
     pub status: String,
     /// A description of the gap, and the next step.
     pub detail: String,
-    /// The account that owes a debt.
+    /// The account that owes a debt, or whose offline payments are missing.
     pub account: Option<String>,
 }
 

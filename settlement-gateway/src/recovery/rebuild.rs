@@ -276,7 +276,9 @@ pub fn from_records(
     }
     target.journal.sound()?;
     if run == Run::Real {
-        rows.extend(placeholder_rows(&bank, &*target.db, &rows)?);
+        let unnamed = placeholder_rows(&bank, &*target.db, &rows)?;
+        let names = unnamed.len();
+        rows.extend(unnamed);
         let recovery = unit.events.first().map(|begun| {
             // The recovered operations really happened between `since`, where the old journal
             // ended, and the time of this rebuild.
@@ -284,9 +286,10 @@ pub fn from_records(
             Recovery { first, last, since: known_until.unwrap_or(went_on), resumed_at: went_on }
         });
         // These come first: a repeated rebuild no longer knows that the books were old.
-        if let Some(until) = known_until {
+        if let Some(since) = known_until {
             tasks::cancel_pending(&*target.db, Clock::system().now())?;
-            open_tasks.extend(tasks::checklist(&bank, settings, until));
+            let lost = tasks::Lost { since, has_operations_file: !operations.is_empty(), names };
+            open_tasks.extend(tasks::checklist(&bank, settings, lost));
         }
         tasks::save(&*target.db, &open_tasks)?;
         target.append(known, &unit, recovery.as_ref())?;
@@ -299,7 +302,8 @@ pub fn from_records(
         stale_marker::save(&*target.db, stale.as_ref())?;
         let open = TASKS.all(&*target.db)?.len() + bank.rebuild_debts().len();
         let remaining = stale.iter().map(|stale| format!("The bank is stopped: {stale}"));
-        let remaining = remaining.chain((open > 0).then(|| format!("Tasks at that time: {open}")));
+        let remaining =
+            remaining.chain((open > 0).then(|| format!("Tasks at that time: {open}. See Today")));
         let (made, until) =
             ((Method::Rebuild, Clock::system().micros()), known_until.unwrap_or(since));
         tasks::log(&*target.db, made, until, &Vec::from_iter(remaining))?;

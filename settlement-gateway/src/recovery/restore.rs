@@ -52,6 +52,8 @@ pub struct RestoreReport {
     pub stopped: Option<String>,
     /// The folder with the stores that the data directory held before.
     pub set_aside: Option<PathBuf>,
+    /// Whether the system clock is before the last event, or days after it.
+    pub is_clock_doubted: bool,
 }
 
 /// Restores the bank from `file`, from its configured mirror, or in its recovered PostgreSQL
@@ -210,7 +212,8 @@ impl Restore<'_> {
             target.append(events, &unit, None)?;
             let method = if journal.is_shared() { Method::Database } else { Method::Mirror };
             let remaining = Vec::from_iter(stopped.clone());
-            tasks::log(db, (method, self.clock.raw().micros()), last_event_at, &remaining)?;
+            // A clock that is days ahead may be right, after a long outage.
+            tasks::log(db, (method, self.clock.for_devices().micros()), last_event_at, &remaining)?;
         }
         Ok(RestoreReport {
             mirror: None,
@@ -220,6 +223,7 @@ impl Restore<'_> {
             findings,
             stopped,
             set_aside: None,
+            is_clock_doubted: self.clock.is_doubted(),
         })
     }
 

@@ -98,9 +98,38 @@ fn is_retried(operation: &Operation) -> bool {
     )
 }
 
-/// Lists the checks that staff must make because the changes after `since` are lost.
-pub(super) fn checklist(bank: &Bank, settings: &Settings, since: u64) -> Vec<Task> {
-    let since = show_moment(since);
+/// The extent of a rebuild's loss.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Lost {
+    /// The end of the old books, in Unix seconds.
+    pub(super) since: u64,
+    pub(super) has_operations_file: bool,
+    /// The number of accounts without a name.
+    pub(super) names: usize,
+}
+
+/// Lists the checks that staff must make because changes are lost.
+pub(super) fn checklist(bank: &Bank, settings: &Settings, lost: Lost) -> Vec<Task> {
+    let since = show_moment(lost.since);
+    let money = if lost.has_operations_file {
+        format!(
+            "Compare the last slips with the books: cash, online payments and transfers after {since} \
+             were replayed, but those of the last second may be missing"
+        )
+    } else {
+        format!(
+            "Enter again the cash, online payments and transfers made after {since}, from slips and \
+             statements: without an operations file, they are lost unless an accounts file had them. \
+             Vouchers, tokens, pauses and revocations from that period are lost too"
+        )
+    };
+    let names = (lost.names > 0).then(|| {
+        format!(
+            "Rename the accounts that show a number because their name was lost ({}). `rebuild` \
+             lists them as UNNAMED",
+            lost.names
+        )
+    });
     let decisions = format!(
         "Repeat the freezes, limit cuts and fraud rules that staff decided after {since}. Pending \
          change requests were declined and unused invitations withdrawn: make them again if needed"
@@ -110,7 +139,8 @@ pub(super) fn checklist(bank: &Bank, settings: &Settings, since: u64) -> Vec<Tas
     });
     let rails =
         settings.has_rails().then(|| format!("Run `rail reconcile` for each day since {since}"));
-    [Some(decisions), clearings, rails].into_iter().flatten().map(Task::manual).collect()
+    let all = [Some(money), Some(decisions), names, clearings, rails];
+    all.into_iter().flatten().map(Task::manual).collect()
 }
 
 /// Declines pending change requests and withdraws unused invitations. An old database may show them

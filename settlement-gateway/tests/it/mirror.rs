@@ -253,16 +253,18 @@ fn rebuild_without_a_mirror_books_a_debt_and_lists_tasks() {
         };
         let account = || api.read(&format!("/v1/accounts/{shop}"));
         assert_eq!((balance(&api, &shop), &account()["owes_minor"]), (0, &json!(790)));
-        assert_eq!(kinds(&api.read("/v1/restore-tasks")), ["manual", "payments", "debt"]);
+        let tasks = api.read("/v1/restore-tasks");
+        assert_eq!(kinds(&tasks), ["manual", "manual", "payments", "debt"]);
+        assert!(tasks["tasks"][2]["account"].is_string(), "the payer is named: {tasks}");
         if is_last {
             api.submit(&payment);
             assert_eq!((balance(&api, &shop), &account()["owes_minor"]), (10, &json!(0)));
             assert_eq!(api.read("/v1/books")["currencies"], books);
-            let tasks = until(&api, "/v1/restore-tasks", |it| kinds(it) == ["manual"]);
-            api.ok(
-                &format!("/v1/restore-tasks/{}/close", tasks["tasks"][0]["id"].as_str().unwrap()),
-                &json!({}),
-            );
+            let tasks = until(&api, "/v1/restore-tasks", |it| kinds(it) == ["manual"; 2]);
+            for task in tasks["tasks"].as_array().unwrap() {
+                let path = format!("/v1/restore-tasks/{}/close", task["id"].as_str().unwrap());
+                api.ok(&path, &json!({}));
+            }
             assert_eq!(api.read("/v1/restore-tasks")["total"], 0);
         }
         audited(&api);
@@ -300,11 +302,30 @@ fn rebuild_cancels_what_staff_may_have_refused_and_defers_what_it_cannot_post() 
     let invitations = api.read("/v1/invitations");
     let is_usable = |it: &Value| it["expires"].as_u64() > status["time"].as_u64();
     assert!(!invitations["invitations"].as_array().unwrap().iter().any(is_usable), "{invitations}");
-    assert_eq!(api.read("/v1/restore-tasks")["tasks"][1]["kind"], "operation");
+    assert_eq!(api.read("/v1/restore-tasks")["tasks"][2]["kind"], "operation");
     api.ok(
         "/v1/operations",
         &json!({ "kind": "provision", "currency": "INR", "amount_minor": 10 }),
     );
-    until(&api, "/v1/restore-tasks", |it| it["total"] == 1);
+    until(&api, "/v1/restore-tasks", |it| it["total"] == 2);
     assert_eq!(api.read("/v1/books")["currencies"]["INR"]["accounts"]["guarantee_pool"], 3);
+}
+
+#[test]
+fn rebuild_without_an_operations_file_lists_the_lost_money_as_a_task() {
+    let bank = Bank::new();
+    let (process, api) = bank.start();
+    let (_, account) = open(&api, "Asha", 11, 101, 1);
+    let backup = bank.parent.path().join("backup").display().to_string();
+    json(&bank.dir, &["backup", &backup]);
+    json(&bank.dir, &["account", "fund", &account, "555"]);
+    process.stop();
+    bank.shell("rm disk/operations.mirror*");
+    bank.lose_directory();
+    json(&bank.dir, &["rebuild", "--from-backup", &backup]);
+    let printed = json(&bank.dir, &["rebuild"])["tasks"].to_string();
+    let (_process, api) = bank.start();
+    for tasks in [printed, api.read("/v1/restore-tasks").to_string()] {
+        assert!(tasks.contains("Enter again the cash, online payments and transfers"), "{tasks}");
+    }
 }

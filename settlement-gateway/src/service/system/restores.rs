@@ -34,9 +34,18 @@ pub(crate) fn commands() -> Vec<Command> {
 pub(crate) async fn list(app: &Service) -> Result<RestoreTasks, Problem> {
     let mut stored = app.with_db(|db| TASKS.all(db)).await?;
     stored.sort_by_key(|task| task.trigger.is_some());
-    let debts = app.bank.ask(|bank| bank.rebuild_debts()).await?;
+    let payer = |task: &Task| match task.trigger {
+        Some(Trigger::Payments { author, .. }) => Some(PublicKey(author)),
+        _ => None,
+    };
+    let payers = Vec::from_iter(stored.iter().take(LISTED_MAX).map(payer));
+    let found = app.bank.ask(move |bank| {
+        let owner = |key: Option<PublicKey>| Some(bank.authors().get(&key?)?.customer);
+        (Vec::from_iter(payers.into_iter().map(owner)), bank.rebuild_debts())
+    });
+    let (owners, debts) = found.await?;
     let total = (stored.len() + debts.len()) as u64;
-    let stored = stored.into_iter().map(|task| RestoreTask {
+    let stored = stored.into_iter().zip(owners).map(|(task, owner)| RestoreTask {
         id: Some(PaymentId(task.id()).to_string()),
         kind: match task.trigger {
             None => "manual",
@@ -46,7 +55,7 @@ pub(crate) async fn list(app: &Service) -> Result<RestoreTasks, Problem> {
         .to_owned(),
         status: task.trigger.map_or("needs_action", |_| "waiting").to_owned(),
         detail: task.detail,
-        account: None,
+        account: owner.map(|it| it.to_string()),
     });
     let debts = debts.into_iter().map(|(account, currency, owed)| RestoreTask {
         id: None,
