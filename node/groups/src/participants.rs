@@ -12,6 +12,7 @@ use crate::view::{self, Bill, position};
 use hundi_engine::board::{PEOPLE_MAX, Sender};
 use hundi_ledger::id::SealingKey;
 use serde::Deserialize;
+use std::collections::BTreeSet;
 
 /// Prefix of the device of a guest, who has no wallet. The bank knows no such payer.
 const GUEST: &str = "guest:";
@@ -28,7 +29,7 @@ pub(crate) enum Participation {
     /// Answers whether a member shares the bills from before they joined.
     EarlierBills { member: String, takes_part: bool },
     /// Records money that `to` received, and that belongs to `among` equally.
-    Refund { title: String, minor: u64, at: u32, to: String, among: Vec<String> },
+    Refund { title: String, minor: u64, at: u32, to: String, among: BTreeSet<String> },
 }
 
 impl Group {
@@ -121,7 +122,7 @@ impl Group {
         Ok(())
     }
 
-    fn equal_payers(&self, minor: u64, among: Vec<String>) -> String {
+    fn equal_payers(&self, minor: u64, among: BTreeSet<String>) -> String {
         let parts = divide(minor, &vec![1; among.len()]);
         self.document.encode_payers(&among.into_iter().zip(parts).collect())
     }
@@ -132,7 +133,7 @@ impl Group {
         [title, made]: [String; 2],
         minor: u64,
         to: &str,
-        among: Vec<String>,
+        among: BTreeSet<String>,
     ) -> Result<(), Refusal> {
         let present = self.document.present();
         if !present.contains(to) || !among.iter().all(|it| present.contains(it)) {

@@ -4,7 +4,7 @@ use crate::gateway::{Gateway, ORIGIN};
 use crate::phone::Page;
 use hundi_api::codes::{Codes, ScanProgress};
 use hundi_api::wallet::{DecodedRequest, History, Paid, Payment, Request};
-use serde_json::json;
+use serde_json::{Value, json};
 
 /// Holds one phone's screen to the other's camera; the order is that in which cheap cameras see codes.
 fn hold(from: &mut Page, to: &mut Page, id: &str) -> (ScanProgress, usize) {
@@ -81,4 +81,30 @@ fn a_code_for_somebody_else_and_other_texts_change_nothing() {
     assert!(refused.unwrap_err().contains("not a payment code"));
     let history: History = mina.get("/v1/history");
     assert!(history.payments.is_empty());
+}
+
+#[test]
+fn route_is_chosen_for_a_link_and_bad_queries_name_their_cause() {
+    let mut gateway = Gateway::new();
+    let mut asha = gateway.join("AAAAAAAAAAAAAAAAAAAAAAAAAA", 100_000, "Asha");
+    let mut ravi = gateway.join("ABAAAAAAAAAAAAAAAAAAAAAAAA", 100_000, "Ravi's Tea");
+    let Request { uri, .. } = ravi.post("/v1/requests", json!({}));
+    let mut route = |query| asha.ask::<Value>("/v1/requests/route", Some(query));
+    let pasted = format!("Pay here: {uri}.R.O, thanks");
+    let choice = route(json!({ "uri": pasted, "amount_minor": 500 })).unwrap();
+    assert_eq!((&choice["route"], &choice["shows_proof"]), (&json!("offline"), &json!(true)));
+    for minor in [0, u64::MAX] {
+        assert_eq!(route(json!({ "uri": uri, "amount_minor": minor })).unwrap()["route"], "none");
+    }
+    for (query, cause) in [
+        (json!({ "uri": "https://example.org", "amount_minor": 1 }), "not a"),
+        (json!({ "uri": &uri[..uri.len() / 2], "amount_minor": 1 }), "copy all of it"),
+        (json!({ "uri": uri }), "amount_minor"),
+        (json!({ "uri": uri, "amount_minor": -1 }), "-1"),
+        (json!({ "uri": uri, "amount_minor": 1, "guardian": "never" }), "online_first"),
+        (json!({ "uri": uri, "amount_minor": 1, "online": true }), "is_connected"),
+    ] {
+        let refusal = route(query).unwrap_err();
+        assert!(refusal.contains(cause), "{refusal}");
+    }
 }

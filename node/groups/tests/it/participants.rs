@@ -91,3 +91,51 @@ fn bill_date_is_changed_and_undone() {
     asha.act(json!({ "undo": event }));
     assert_eq!(asha.summary()["bills"][0]["at"], 0);
 }
+
+#[test]
+fn guest_name_is_cleaned_and_stays_text() {
+    let ([mut asha], _) = phones(["Asha"]);
+    for (typed, kept) in [(" दादी \n जी\u{202e}", "दादी जी"), ("<b>=1+1</b>", "<b>=1+1</b>")]
+    {
+        add_guest(&mut asha, typed);
+        assert_eq!(list(&asha.summary()["accounts"]).pop().unwrap()["name"], kept);
+    }
+}
+
+#[test]
+fn invalid_changes_are_refused_and_change_nothing() {
+    let (mut all, _) = phones(["Asha", "Ravi"]);
+    let [me, ravi] = all.each_ref().map(|it| it.id.clone());
+    let asha = &mut all[0];
+    let guest = add_guest(asha, "Dadi");
+    let refund = |title: &str, minor: u64, to: &str, among: &[&str]| json!({ "refund": { "title": title, "minor": minor, "at": 5, "to": to, "among": among } });
+    let merge = |guest: Value, member: Value| json!({ "merge_guest": { "guest": guest, "member": member } });
+    let before = asha.summary();
+    for (change, refusal) in [
+        (json!({ "add_guest": " \n" }), "empty"),
+        (json!({ "add_guest": "क".repeat(81) }), "long"),
+        (refund(" ", 300, &me, &[&me]), "empty"),
+        (refund("Deposit", 0, &me, &[&me]), "empty"),
+        (refund("Deposit", 300, &me, &[]), "empty"),
+        (refund("Deposit", u64::MAX, &me, &[&me]), "large"),
+        (refund("Deposit", 300, "nobody", &[&me]), "missing"),
+        (refund("Deposit", 300, &me, &[&me, "nobody"]), "missing"),
+        (merge(json!(me), json!(ravi)), "missing"),
+        (merge(guest.clone(), guest.clone()), "missing"),
+        (merge(guest, json!("nobody")), "missing"),
+    ] {
+        let (reply, _) = asha.call(json!({ "participate": change }), &[]);
+        assert_eq!(reply["refused"], refusal, "{change}");
+    }
+    assert_eq!(asha.summary(), before);
+}
+
+#[test]
+fn member_who_is_listed_twice_gets_one_part_of_a_refund() {
+    let (mut all, _) = phones(["Asha", "Ravi"]);
+    let [me, ravi] = all.each_ref().map(|it| it.id.clone());
+    let refund =
+        json!({ "title": "Deposit", "minor": 300, "at": 5, "to": me, "among": [me, me, ravi] });
+    all[0].ok(json!({ "participate": { "refund": refund } }));
+    assert_eq!(all[0].balances(), [-150, 150]);
+}

@@ -373,4 +373,34 @@ fn a_debt_is_settled_offline_online_and_in_cash_across_reloads_and_a_removal() {
     ravi.press("Friday").unwrap();
     [asha, ravi].into_iter().for_each(|it| it.sees("Settled up").unwrap());
     has(ravi, "₹4,600");
+    // The bank cannot read the memo of the offline payment, so each wallet labels it.
+    let treatments = "return import('/page/online.js').then((it) => it.atCounter('/v1/statements/combined/lines'))
+        .then(({ lines }) => lines.filter((it) => it.line.id?.length === 64).map((it) => it.label.treatment))";
+    for phone in [asha, ravi] {
+        let is_labelled = || Ok(phone.run(treatments)? == json!(["personal"]));
+        phone.until(is_labelled, "a personal payment").unwrap();
+    }
+}
+
+#[test]
+#[ignore = "browser: needs chromium, page"]
+fn newcomer_takes_over_a_guest_and_is_charged_once() {
+    let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let [(asha, _), (ravi, _)] = &phones(&bank, &driver, ["Asha", "Ravi"]);
+    open_groups(asha);
+    let link = begin(asha);
+    asha.write("input[name=guest]", "<i>रवि</i>\u{e007}").unwrap();
+    asha.sees("No account: settles in cash").unwrap();
+    asha.press("To the bills").unwrap();
+    add_bill(asha, "Hotel", "900");
+    asha.press("Done").unwrap();
+    join(ravi, &link);
+    asha.sees("Ravi has joined. Are they one of these friends?").unwrap();
+    keep(asha, "groups-takeover");
+    asha.run("window.confirm = () => false").unwrap();
+    asha.press("<i>रवि</i>").unwrap();
+    asha.run("window.confirm = () => true").unwrap();
+    asha.press("<i>रवि</i>").unwrap();
+    ravi.sees("You borrowed ₹450").unwrap();
+    assert!(!asha.text().unwrap().contains("has joined"));
 }
