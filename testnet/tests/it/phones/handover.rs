@@ -1,5 +1,6 @@
-//! A seeded day at the till. In every link state the shop leaves its sale in every way, and each
-//! screen must agree with who ends up with the money. `HUNDI_TILL_SEED` selects another day.
+//! A seeded day at the till. In every link state the shop leaves its sale in every way, both phones
+//! press the other buttons of a sale, and each screen must agree with who ends up with the money.
+//! `HUNDI_TILL_SEED` selects another day.
 
 use super::{ask, copied, keep, keeps_page, paste};
 use crate::until;
@@ -24,6 +25,8 @@ struct Till<'d> {
     is_online: [bool; 2],
     /// The rupees that the screens have promised the shop.
     promised: u64,
+    /// The proof of the last payment that the shop has scanned.
+    old_proof: Option<String>,
 }
 
 fn shows(phone: &Window<'_>, selector: &str) -> bool {
@@ -32,6 +35,10 @@ fn shows(phone: &Window<'_>, selector: &str) -> bool {
 
 fn wait_for(phone: &Window<'_>, selector: &str) {
     phone.until(|| Ok(shows(phone, selector)), selector).unwrap();
+}
+
+fn offers(phone: &Window<'_>, button: &str) -> bool {
+    phone.text().unwrap().contains(button)
 }
 
 impl Till<'_> {
@@ -58,10 +65,42 @@ impl Till<'_> {
         self.payer.press("Pay somebody").unwrap();
         self.payer.write("input[type=file]", picture.to_str().unwrap()).unwrap();
         self.payer.sees("Not now").unwrap();
-        if self.payer.text().unwrap().contains("You have already sent") {
+        if offers(&self.payer, "You have already sent") {
             self.payer.press("This is another purchase").unwrap();
         }
         self.payer.sees(&format!("Pay ₹{rupees}")).unwrap();
+    }
+
+    /// An earlier customer's proof does not pay the open sale.
+    fn scan_old_proof(&self, proof: &str) {
+        self.shop.press("Scan their screen").unwrap();
+        paste(&self.shop, proof);
+        self.shop.sees("You have this payment already").unwrap();
+        self.shop.press(if offers(&self.shop, "Done") { "Done" } else { "Back" }).unwrap();
+        self.shop.sees("Copy it as a link").unwrap();
+    }
+
+    /// Presses the buttons that follow a paid sale, none of which moves money.
+    fn exchange_receipts(&self, step: &str) {
+        let (shop, payer) = (&self.shop, &self.payer);
+        shop.press("Say it again").unwrap();
+        if self.is_online == [false; 2] {
+            shop.press("Show them a receipt").unwrap();
+            payer.press("Scan their receipt").unwrap();
+            paste(payer, &copied(shop));
+            payer.sees("You can go").unwrap();
+            self.check_screens(step);
+            shop.press("Done").unwrap();
+        } else {
+            shop.press("Next customer").unwrap();
+        }
+        for button in ["Show that code again", "Show them the bank's code"] {
+            if shows(payer, ".green") && offers(payer, button) {
+                payer.press(button).unwrap();
+                payer.until(|| Ok(!shows(payer, ".green")), button).unwrap();
+                self.check_screens(step);
+            }
+        }
     }
 
     fn sell(&mut self, rupees: u64, action: ShopAction, dice: [u8; 32]) {
@@ -73,6 +112,10 @@ impl Till<'_> {
             payer.press("Not now").unwrap();
             assert!(shows(shop, ".code"), "{step}: a sale ended without a payment");
         }
+        if let Some(proof) = self.old_proof.take() {
+            self.scan_old_proof(&proof);
+        }
+        // Paying takes two taps and a scan: the first is in `scan_sale`.
         self.scan_sale(rupees);
         payer.press(&format!("Pay ₹{rupees}")).unwrap();
         if shop_online && payer_online {
@@ -91,15 +134,22 @@ impl Till<'_> {
             _ if shop_online && payer_online => {}
             ShopAction::Scan => {
                 shop.press("Scan their screen").unwrap();
-                paste(shop, &copied(payer));
+                paste(shop, self.old_proof.insert(copied(payer)));
             }
-            ShopAction::NextCustomer => shop.press("Next customer").unwrap(),
+            ShopAction::NextCustomer => {
+                shop.press("Next customer").unwrap();
+                if !shop_online {
+                    shop.press("Look").unwrap();
+                    wait_for(shop, ".code");
+                    shop.press("Next customer").unwrap();
+                }
+            }
             ShopAction::Cancel => shop.press("Cancel").unwrap(),
             ShopAction::Back => drop(shop.run("history.back()").unwrap()),
         }
         if action == ShopAction::Scan || shop_online && payer_online {
             shop.sees(&format!("₹{rupees} from Asha")).unwrap();
-            shop.press("Next customer").unwrap();
+            self.exchange_receipts(&step);
         }
         match dice[2] % 2 {
             0 => payer.press("Done").unwrap(),
@@ -125,14 +175,23 @@ impl Till<'_> {
     }
 
     /// With both phones online again, the shop has every sale, and is asked about the cancelled one.
-    fn settle(&self, cancelled: Option<u64>) {
+    fn settle(&mut self, cancelled: Option<u64>, gives_back: bool) {
         until("the bank has paid every sale", || self.takings() == self.promised);
         if let Some(rupees) = cancelled {
             self.shop
                 .sees(&format!("Asha has paid ₹{rupees} for a sale that you cancelled"))
                 .unwrap();
             keep(&self.shop, "handover-cancelled");
-            self.shop.press("Keep it").unwrap();
+            if gives_back {
+                self.shop.press("Give it back").unwrap();
+                self.shop.press(&format!("Give ₹{rupees} back")).unwrap();
+                self.shop.sees("Returned").unwrap();
+                self.shop.press("Done").unwrap();
+                self.promised -= rupees;
+                until("the bank has returned it", || self.takings() == self.promised);
+            } else {
+                self.shop.press("Keep it").unwrap();
+            }
         }
         for phone in [&self.shop, &self.payer] {
             phone.until(|| Ok(!shows(phone, ".card")), "no card").unwrap();
@@ -157,7 +216,7 @@ fn screens_agree_with_the_money_in_every_link_state() {
         phone
     });
     super::mostly_pays(&payer);
-    let mut till = Till { bank, shop, payer, is_online: [true; 2], promised: 0 };
+    let mut till = Till { bank, shop, payer, is_online: [true; 2], promised: 0, old_proof: None };
     let set_links = |till: &mut Till<'_>, is_online: [bool; 2]| {
         till.is_online = is_online;
         roads.iter().zip(is_online).for_each(|(it, is)| if is { it.reopen() } else { it.close() });
@@ -166,6 +225,7 @@ fn screens_agree_with_the_money_in_every_link_state() {
         }
     };
     let mut rupees = 10;
+    let mut gives_back = blake3::hash(seed.as_bytes()).as_bytes()[0].is_multiple_of(2);
     for links in [[false, true], [true, false], [false, false], [true, true]] {
         set_links(&mut till, links);
         let dice =
@@ -183,10 +243,12 @@ fn screens_agree_with_the_money_in_every_link_state() {
                 cancelled.or((action == ShopAction::Cancel && links != [true; 2]).then_some(price));
         }
         set_links(&mut till, [true; 2]);
-        till.settle(cancelled);
+        till.settle(cancelled, gives_back);
+        gives_back = !gives_back;
     }
     let total = till.promised;
-    till.shop.sees(&format!("today ₹{},{:03}", total / 1_000, total % 1_000)).unwrap();
+    let is_shown = || Ok(till.shop.text()?.replace(',', "").contains(&format!("today ₹{total}")));
+    till.shop.until(is_shown, "the day's takings").unwrap();
     till.pay_after_the_shop_has_moved_on("Next customer", "For an earlier sale, not this one");
     till.pay_after_the_shop_has_moved_on("Cancel", "For a sale that you cancelled");
 }
