@@ -25,7 +25,7 @@ const ALIAS_LINK = /pay=(@|%40)/i;
 /** A phone's payment code. It has its own screen, which also works offline. */
 const PAYMENT_CODE = /(pay=|hundi:)[\w:-]{40}/i;
 
-const paysCodes = () => offer?.rails.some(({ tariffs }) => tariffs.some((it) => it.service === "qr" && it.currency === "INR"));
+const paysCodes = () => offer?.rails.some(({ tariffs }) => tariffs.some((it) => it.service === "upi"));
 
 /** @param {string} text */
 const fold = (text) => text.trim().toLowerCase().normalize();
@@ -39,7 +39,7 @@ export function PayTo({ who: initial = "", name, typed, isAway, go }) {
   const { isBusy, problem, run } = useRequest();
   const isAutomatic = Boolean(name) || ALIAS_LINK.test(initial);
   const find = (/** @type {string} */ text) => {
-    if (isUpiId(text)) go("ForeignCode", { code: text.trim(), values: typed?.sum && { amount: typed.sum } });
+    if (isUpiId(text)) go("ForeignCode", { code: `upi://pay?pa=${text.trim()}`, values: typed?.sum && { amount: typed.sum } });
     else if (PAYMENT_CODE.test(text) || orderIn(text) || foreignCodeIn(text)) go("Pay", { scanned: text, typed });
     else run(findPayee(text), (payee) => (isAutomatic ? replace : go)("ConfirmPayee", { payee, who: name ?? text, typed }));
   };

@@ -19,7 +19,7 @@ import { decimals, money, readSum, say, sign } from "/page/words.js";
 
 /** What names an EMVCo code's scheme without the bank. */
 const SCHEMES = Object.entries({
-  UPI: /^upi:|^[\w.-]+@/i, DuitNow: /A000000615/, PayNow: /SG\.PAYNOW/i, "Bharat QR": /A000000524/, PromptPay: /A000000677/, QRIS: /ID\.CO\.QRIS/i, Pix: /br\.gov\.bcb\.pix/i,
+  UPI: /^upi:/i, DuitNow: /A000000615/, PayNow: /SG\.PAYNOW/i, "Bharat QR": /A000000524/, PromptPay: /A000000677/, QRIS: /ID\.CO\.QRIS/i, Pix: /br\.gov\.bcb\.pix/i,
 });
 
 /** @param {ScreenProps} wallet Returns why the bank cannot be asked, if so. */

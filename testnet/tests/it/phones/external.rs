@@ -118,4 +118,17 @@ fn a_wallet_adds_money_withdraws_once_and_pays_a_foreign_code() {
         Ok(phone.text()?.contains("●●● Paid"))
     };
     phone.until(is_paid, "a paid code").unwrap();
+    phone.press("Done").unwrap();
+
+    // So is a typed UPI ID.
+    phone.press("Pay somebody").unwrap();
+    phone.press("To a number").unwrap();
+    phone.sees("UPI ID").unwrap();
+    phone.write("[name=who]", " 9876543210@ybl\u{e007}").unwrap();
+    phone.write("[name=amount]", "25").unwrap();
+    phone.press("Continue").unwrap();
+    phone.sees("1 NGN =").unwrap();
+    keep(&phone, "upi-id");
+    phone.until(is_paid, "a paid UPI ID").unwrap();
+    phone.sees("9876543210@ybl").unwrap();
 }
