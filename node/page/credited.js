@@ -19,6 +19,9 @@ const AT_ONCE = 200;
 /** So far back the list is read again when the page is opened, seconds: a payee may have refused what the bank had paid. */
 const AGAIN_S = 7 * 86_400;
 
+/** The longest list that is stored, about 5,000 payments. The rest of `localStorage` is for sales and unanswered payments. */
+const LISTED_CHARS_MAX = 2_000_000;
+
 /** Where payments from scanned receipts are stored. Other windows add to them, so they are never cached. */
 const SCANNED = "scanned-receipts";
 const scanned = () => JSON.parse(localStorage.getItem(SCANNED) ?? "[]");
@@ -34,7 +37,8 @@ function keep(all) {
   if (isNew) rows = all;
   try {
     if (isNew || since !== Number(localStorage.getItem(SINCE))) {
-      localStorage.setItem(LISTED, text);
+      const fitting = Math.floor((all.length * LISTED_CHARS_MAX) / text.length);
+      localStorage.setItem(LISTED, fitting >= all.length ? text : JSON.stringify([...all].sort((one, other) => other.time - one.time).slice(0, fitting)));
       localStorage.setItem(SINCE, since);
     }
   } catch {

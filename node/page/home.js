@@ -82,13 +82,14 @@ export function Home(all) {
     go("Home", { keypad, kept: { text, memo } });
   };
   const link = (screen, word) => html`<button class="text" onClick=${() => go(screen)}>${say(word)}</button>`;
+  const waits = cards({ ...all, isTill: types });
+  const cue = waits.length > 0 && html`<button class="chip cue" aria-label=${say("waiting")} onClick=${() => go("Waiting")}>! ${waits.length}</button>`;
   const cover = html`<header class="cover">
     <div class="bar">${!sells && keypad && html`<${Small} kind="" icon="back" text=${say("back")} onClick=${back} />`}
       <h1>${name}</h1>${sells && link("Limit", "more")}<button class="text" ...${toNext(language)} onClick=${speakNext} /></div>
-    <div class="holds"><${Purse} ...${all} />${evening}</div></header>`;
+    <div class="holds"><${Purse} ...${all} />${evening}${cue}</div></header>`;
   const isTold = arrived && !text;
   const told = isTold && html`<${Received} ...${all} name=${name}>${evening}</${Received}>`;
-  const waits = cards({ ...all, isTill: types });
   const status = platform.Status && html`<${platform.Status} ...${all} />`;
   const history = link("History", "history");
   const pay = (kind) => html`<button class=${kind} onClick=${() => go("Pay", { typed: types && { sum: text, memo } })}><${Icon} name="scan" />${say("pay")}</button>`;

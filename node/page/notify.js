@@ -4,12 +4,13 @@ import { html, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
 import { ask } from "/page/device.js";
 import { Back, Bar, Dock, Icon } from "/page/parts.js";
+import { storage } from "/page/storage.js";
 import { language, say } from "/page/words.js";
 
 const WANTED = "notify";
 
 const canNotify = () => "PushManager" in window && "Notification" in window && "serviceWorker" in navigator;
-export const isNotified = () => Boolean(localStorage.getItem(WANTED)) && canNotify() && Notification.permission === "granted";
+export const isNotified = () => Boolean(storage.getItem(WANTED)) && canNotify() && Notification.permission === "granted";
 
 async function manager() {
   if (!(await navigator.serviceWorker.getRegistration())) throw new DOMException("the page is not kept");
@@ -35,13 +36,13 @@ export const keepNotified = () => isNotified() && subscribe().catch(() => {});
 async function begin() {
   if ((await Notification.requestPermission()) !== "granted") throw new Error(say("notify-blocked"));
   await subscribe();
-  localStorage.setItem(WANTED, "yes");
+  storage.setItem(WANTED, "yes");
 }
 
 /** It works without the bank, too: the push service tells it. */
 async function end() {
   await (await (await manager()).getSubscription())?.unsubscribe();
-  localStorage.removeItem(WANTED);
+  storage.removeItem(WANTED);
   tellBank("end").catch(() => {});
 }
 

@@ -11,7 +11,7 @@ import { go, replace } from "/page/navigation.js";
 import { draft, draftAsked, isOfBank, unanswered, useAccount } from "/page/online.js";
 import { Back, Bar, Dock, Gap, Icon, Sum } from "/page/parts.js";
 import { rememberWallCode } from "/page/payees.js";
-import { bankNow, called, sureness, waitsForPayee } from "/page/payment.js";
+import { bankNow, called, dayOf, sureness, waitsForPayee } from "/page/payment.js";
 import { isFull, keep, ownName, renewLink } from "/page/people.js";
 import { platform } from "/page/platform.js";
 import { spendable } from "/page/purse.js";
@@ -122,7 +122,7 @@ function useRouteChoice(query, balance) {
   return choice;
 }
 
-export function Confirm({ own, uri, asked, typed, balance, payments, credits, account: known, go: goOn, look }) {
+export function Confirm({ own, uri, asked, typed, balance, payments, credits, account: known, isAway, go: goOn, look }) {
   const { currency } = asked;
   const [sum, setSum] = useState((!asked.amount_minor && typed?.sum) || "");
   const [note, setNote] = useState(typed?.memo ?? "");
@@ -197,7 +197,8 @@ export function Confirm({ own, uri, asked, typed, balance, payments, credits, ac
   let hint = wrong || (sum.trim() && entered === 0 ? say("type-sum") : obstacle);
   // Nothing is known before the sum is: the account may pay it.
   if (minor === 0 && !sum.trim() && known && !own.frozen) hint = "";
-  if (isOver) hint = `${say("over", { time: clock(asked.expires) })} ${own?.online ? "" : say("over-clock", { time: clock(now) })}`;
+  const moment = (at) => (dayOf(asked.expires) === dayOf(now) ? clock(at) : `${date(at)}, ${clock(at)}`);
+  if (isOver) hint = `${say("over", { time: moment(asked.expires) })} ${own?.online && !isAway ? "" : say("over-clock", { time: moment(now) })}`;
   if (asked.is_own) hint = say("refused-own");
   if (paid) hint = say("paid-before");
   // The newer part of the limit ends the older one, until the bank gives the next.

@@ -5,6 +5,7 @@ import { ask } from "/page/device.js";
 import { Seal } from "/page/parts.js";
 import { bankNow, called, sureness } from "/page/payment.js";
 import { people } from "/page/people.js";
+import { storage } from "/page/storage.js";
 
 /** @typedef {{ who: string, name: string }} Payee `who` is a device or an account. */
 
@@ -12,15 +13,11 @@ const WALL_CODES = "wall-codes";
 const WALL_CODES_MAX = 20;
 
 /** @returns {[string, string][]} Pairs of device and link, newest first. */
-const wallCodes = () => JSON.parse(localStorage.getItem(WALL_CODES) ?? "[]");
+const wallCodes = () => JSON.parse(storage.getItem(WALL_CODES) ?? "[]");
 
 /** @type {(device: string, link: string) => void} */
 export function rememberWallCode(device, link) {
-  try {
-    localStorage.setItem(WALL_CODES, JSON.stringify([[device, link], ...wallCodes().filter(([it]) => it !== device)].slice(0, WALL_CODES_MAX)));
-  } catch {
-    // Storage is full. The payee can still be paid online.
-  }
+  storage.setItem(WALL_CODES, JSON.stringify([[device, link], ...wallCodes().filter(([it]) => it !== device)].slice(0, WALL_CODES_MAX)));
 }
 
 /** @type {(payment: any) => Payee | undefined} Returns whom a payment paid, if they can be paid again. */

@@ -9,6 +9,7 @@ import { Back, Bar, Dock, Marks, Sum, Yet } from "/page/parts.js";
 import { bankNow, called, sureness } from "/page/payment.js";
 import { close, openSale, storedSale } from "/page/sale.js";
 import { Slip } from "/page/slip.js";
+import { storage } from "/page/storage.js";
 import { clock, day, has, say } from "/page/words.js";
 
 /** @typedef {{ ref: string, code: string, amount_minor: number, currency: string }} Receipt */
@@ -36,16 +37,12 @@ export const tillLink = (uri, isOffline = false) =>
 export const readsReceipts = (uri) => /#\S+\.R\b/i.test(uri);
 
 /** @returns {Receipt[]} */
-const stored = () => JSON.parse(localStorage.getItem(STORED) ?? "[]");
+const stored = () => JSON.parse(storage.getItem(STORED) ?? "[]");
 
 /** @type {(ref: string) => Promise<Receipt>} */
 async function fetchReceipt(ref) {
   const receipt = { ...(await atCounter(`/v1/payments/${ref}/receipt`)), ref };
-  try {
-    localStorage.setItem(STORED, JSON.stringify([receipt, ...stored().filter((it) => it.ref !== ref)].slice(0, STORED_MAX)));
-  } catch {
-    // With full storage it is still shown, and fetched again next time.
-  }
+  storage.setItem(STORED, JSON.stringify([receipt, ...stored().filter((it) => it.ref !== ref)].slice(0, STORED_MAX)));
   return receipt;
 }
 

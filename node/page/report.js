@@ -5,6 +5,7 @@ import { Problem } from "/page/codes.js";
 import { atCounter, why } from "/page/online.js";
 import { Back, Bar, Dock } from "/page/parts.js";
 import { called } from "/page/payment.js";
+import { storage } from "/page/storage.js";
 import { clock, date, day, money, say } from "/page/words.js";
 
 const TEXT_MAX = 500;
@@ -12,7 +13,7 @@ const SENT = "problem-reports";
 const SENT_MAX = 20;
 
 /** @returns {[string, { id: string, answer_by: string }][]} Pairs of payment ID and report, newest first. */
-const sent = () => JSON.parse(localStorage.getItem(SENT) ?? "[]");
+const sent = () => JSON.parse(storage.getItem(SENT) ?? "[]");
 
 /** @param {{ id: string, answer_by: string }} report */
 const acknowledgement = ({ id, answer_by: due }) => say("report-answer", { day: day(Date.parse(`${due}T12:00`) / 1000), number: id.slice(0, 8) });
@@ -32,7 +33,7 @@ export function Report({ payment, go }) {
     atCounter(`/v1/payments/${id}/problems`, body).then(
       (report) => {
         setState({ report });
-        localStorage.setItem(SENT, JSON.stringify([[id, report], ...sent().filter(([it]) => it !== id)].slice(0, SENT_MAX)));
+        storage.setItem(SENT, JSON.stringify([[id, report], ...sent().filter(([it]) => it !== id)].slice(0, SENT_MAX)));
       },
       (error) => setState({ problem: error.status === 0 || error.status === 404 ? say("report-failed") : why(error) }));
   };

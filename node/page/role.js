@@ -2,6 +2,7 @@
 
 import { html } from "/page/vendor/preact.js";
 import { table } from "/page/device.js";
+import { storage } from "/page/storage.js";
 import { say } from "/page/words.js";
 
 const STORED = "first-screen";
@@ -9,17 +10,13 @@ const STORED = "first-screen";
 const SAMPLE = 9;
 
 /** In the playground, the frame's name has the choice. */
-const chosen = () => localStorage.getItem(STORED) ?? (table && window.name);
+const chosen = () => storage.getItem(STORED) ?? (table && window.name);
 
 export const sells = () => chosen() !== "scans";
 
 /** @param {boolean} isSeller */
 export function setRole(isSeller) {
-  try {
-    localStorage.setItem(STORED, isSeller ? "types" : "scans");
-  } catch {
-    // Storage is full. The keypad can also pay.
-  }
+  storage.setItem(STORED, isSeller ? "types" : "scans");
 }
 
 /** @param {{ kind: string, direction: string, hold?: string }[]} payments Newest first. They decide once, if nobody has chosen. */

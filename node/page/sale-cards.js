@@ -3,6 +3,7 @@
 import { html } from "/page/vendor/preact.js";
 import { bankNow, called, sureness } from "/page/payment.js";
 import { cancelled, isForOneSale, leftSales, pays, resume } from "/page/sale.js";
+import { storage } from "/page/storage.js";
 import { Card } from "/page/waiting.js";
 import { clock, money, say } from "/page/words.js";
 
@@ -13,7 +14,7 @@ const KEPT_MAX = 100;
 const [UNEXPECTED_S, UNPAID_S] = [14 * 86_400, 86_400];
 
 /** @returns {string[]} */
-const kept = () => JSON.parse(localStorage.getItem(KEPT) ?? "[]");
+const kept = () => JSON.parse(storage.getItem(KEPT) ?? "[]");
 
 /** @param {any[]} list Returns the payments for a cancelled sale, and the second payments of a sale, each with its word key. */
 export function unexpected(list) {
@@ -32,7 +33,7 @@ export function saleCards(list, go) {
   const asking = unexpected(list).map(({ payment, word }) => {
     const id = payment.id ?? payment.ref;
     const keep = () => {
-      localStorage.setItem(KEPT, JSON.stringify([...kept(), id].slice(-KEPT_MAX)));
+      storage.setItem(KEPT, JSON.stringify([...kept(), id].slice(-KEPT_MAX)));
       go("Home");
     };
     return html`<${Card} key=${id} mark="!" text=${say(word, { name: called(payment), sum: money(payment.amount_minor, payment.currency) })}>

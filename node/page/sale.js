@@ -2,11 +2,12 @@
 
 import { ask, phone } from "/page/device.js";
 import { bankNow } from "/page/payment.js";
+import { storage } from "/page/storage.js";
 
 const KEPT = "sale";
 
 /** The last unpaid sale, even if its request has expired. */
-export const storedSale = () => JSON.parse(localStorage.getItem(KEPT) ?? "null");
+export const storedSale = () => JSON.parse(storage.getItem(KEPT) ?? "null");
 
 /** The request that waits to be paid, with what it is for; nothing when there is none. */
 export function openSale() {
@@ -18,7 +19,7 @@ const RESTS = "sale-rests";
 const RESTS_MAX = 300;
 
 /** The latest requests for the rest of a sale, as pairs of request ID and sale ID. */
-export const restRequests = () => JSON.parse(localStorage.getItem(RESTS) ?? "[]");
+export const restRequests = () => JSON.parse(storage.getItem(RESTS) ?? "[]");
 
 /** Creates a request. A wallet without a link to its bank makes bare codes, which need its name added. */
 export async function createRequest(terms) {
@@ -32,8 +33,8 @@ export async function begin(minor, memo, whole) {
   leave();
   // The request expires by the bank's clock.
   sale.ahead = (await phone())?.clock_ahead_s;
-  if (whole) localStorage.setItem(RESTS, JSON.stringify([...restRequests(), [sale.request.request, whole.id]].slice(-RESTS_MAX)));
-  localStorage.setItem(KEPT, JSON.stringify(sale));
+  if (whole) storage.setItem(RESTS, JSON.stringify([...restRequests(), [sale.request.request, whole.id]].slice(-RESTS_MAX)));
+  storage.setItem(KEPT, JSON.stringify(sale));
   return sale;
 }
 
@@ -45,43 +46,43 @@ const ONE_SALE = "707274";
 export const isForOneSale = (payment) => Boolean(payment.request?.startsWith(ONE_SALE));
 export const isOtherSale = (payment, sale) => isForOneSale(payment) && payment.request !== sale.request.request;
 
-export const end = () => localStorage.removeItem(KEPT);
+export const end = () => storage.removeItem(KEPT);
 
 /** Records that its code was shown offline, so that a customer may pay it unseen. */
-export const markOffline = () => storedSale() && localStorage.setItem(KEPT, JSON.stringify({ ...storedSale(), isOffline: true }));
+export const markOffline = () => storedSale() && storage.setItem(KEPT, JSON.stringify({ ...storedSale(), isOffline: true }));
 
 const LEFT = "left-sales";
 const LEFT_MAX = 20;
 
 /** The offline sales that the shop has moved on from. They can still be paid. */
-export const leftSales = () => JSON.parse(localStorage.getItem(LEFT) ?? "[]");
+export const leftSales = () => JSON.parse(storage.getItem(LEFT) ?? "[]");
 const otherLeft = ({ request }) => leftSales().filter((it) => it.request.request !== request.request);
 
 /** Moves on to the next customer without cancelling. */
 export function leave() {
   const sale = storedSale();
-  if (sale?.isOffline && sale.request.amount_minor) localStorage.setItem(LEFT, JSON.stringify([...otherLeft(sale), { time: bankNow(), ...sale }].slice(-LEFT_MAX)));
+  if (sale?.isOffline && sale.request.amount_minor) storage.setItem(LEFT, JSON.stringify([...otherLeft(sale), { time: bankNow(), ...sale }].slice(-LEFT_MAX)));
   end();
 }
 
 /** Makes a sale that was left the open one again. */
 export function resume(sale) {
   leave();
-  localStorage.setItem(KEPT, JSON.stringify(sale));
+  storage.setItem(KEPT, JSON.stringify(sale));
   return sale;
 }
 
 /** Ends it, and has the bank refuse further online payments. The device still accepts offline ones: sale-cards.js asks about them. */
 export function close(sale) {
   end();
-  localStorage.setItem(LEFT, JSON.stringify(otherLeft(sale)));
-  localStorage.setItem(WITHDRAWN, JSON.stringify([...withdrawn(), sale.request.request]));
+  storage.setItem(LEFT, JSON.stringify(otherLeft(sale)));
+  storage.setItem(WITHDRAWN, JSON.stringify([...withdrawn(), sale.request.request]));
   tellWithdrawn();
 }
 
 export function cancel(sale) {
   close(sale);
-  localStorage.setItem(CANCELLED, JSON.stringify([...cancelled(), sale.request.request].slice(-CANCELLED_MAX)));
+  storage.setItem(CANCELLED, JSON.stringify([...cancelled(), sale.request.request].slice(-CANCELLED_MAX)));
 }
 
 const CANCELLED = "cancelled";
@@ -89,10 +90,10 @@ const CANCELLED = "cancelled";
 const CANCELLED_MAX = 100;
 
 /** The sales that somebody has cancelled. The bank's counter takes money for one until it has heard of that. */
-export const cancelled = () => JSON.parse(localStorage.getItem(CANCELLED) ?? "[]");
+export const cancelled = () => JSON.parse(storage.getItem(CANCELLED) ?? "[]");
 
 const WITHDRAWN = "withdrawn";
-const withdrawn = () => JSON.parse(localStorage.getItem(WITHDRAWN) ?? "[]");
+const withdrawn = () => JSON.parse(storage.getItem(WITHDRAWN) ?? "[]");
 
 /** Tells the bank what was taken back, so that its counter takes no money for it; without a network the next time. */
 export async function tellWithdrawn() {
@@ -102,12 +103,12 @@ export async function tellWithdrawn() {
     } catch ({ status }) {
       if (status === 0) return;
     }
-    localStorage.setItem(WITHDRAWN, JSON.stringify(withdrawn().filter((it) => it !== request)));
+    storage.setItem(WITHDRAWN, JSON.stringify(withdrawn().filter((it) => it !== request)));
   }
 }
 
 const PUT_AWAY = "put-away";
 
 /** Whoever has put a code away does not find it again at the next start. */
-export const putAway = (payment) => localStorage.setItem(PUT_AWAY, payment);
-export const isPutAway = (payment) => localStorage.getItem(PUT_AWAY) === payment;
+export const putAway = (payment) => storage.setItem(PUT_AWAY, payment);
+export const isPutAway = (payment) => storage.getItem(PUT_AWAY) === payment;

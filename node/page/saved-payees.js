@@ -7,6 +7,7 @@ import { atCounter } from "/page/online.js";
 import { Back, Bar, Dock, Seal } from "/page/parts.js";
 import { payAgain, recentPayees } from "/page/payees.js";
 import { NAME_MAX, keep, people, seen } from "/page/people.js";
+import { storage } from "/page/storage.js";
 import { say } from "/page/words.js";
 
 /**
@@ -19,10 +20,10 @@ const CONTACTS = "contacts";
 const [RECENT_MAX, SEARCH_ABOVE] = [8, 8];
 
 /** @returns {Saved[]} */
-const contacts = () => JSON.parse(localStorage.getItem(CONTACTS) ?? "[]");
+const contacts = () => JSON.parse(storage.getItem(CONTACTS) ?? "[]");
 
 /** @type {(path: string, body?: object) => Promise<void>} Calls the bank, and keeps the contacts in its response. */
-const updateContacts = async (path, body) => localStorage.setItem(CONTACTS, JSON.stringify((await atCounter(path, body)).contacts));
+const updateContacts = async (path, body) => storage.setItem(CONTACTS, JSON.stringify((await atCounter(path, body)).contacts));
 
 /** @param {string} text */
 const fold = (text) => text.trim().toLowerCase().normalize();

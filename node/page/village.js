@@ -5,6 +5,7 @@ import { Problem } from "/page/codes.js";
 import { ask } from "/page/device.js";
 import { Back, Bar, Dock, Icon } from "/page/parts.js";
 import { platform } from "/page/platform.js";
+import { storage } from "/page/storage.js";
 import { clock, say, shortDay, weekday } from "/page/words.js";
 
 const [KNOWN, CARRIES] = ["boxes", "carries"];
@@ -17,15 +18,15 @@ const PERMISSIONS = ["local-network", "local-network-access"];
 
 const canCall = () => platform.isMeshNode || Number(navigator.userAgent.match(/Chrome\/(\d+)/)?.[1]) >= CHROME;
 /** Each has a `name`, and `isUsed` once its owner has said yes or no. The newest first. */
-const known = () => JSON.parse(localStorage.getItem(KNOWN) ?? "[]");
+const known = () => JSON.parse(storage.getItem(KNOWN) ?? "[]");
 const used = () => known().filter((it) => it.isUsed).map((it) => it.name);
-export const carries = () => localStorage.getItem(CARRIES) !== null;
+export const carries = () => storage.getItem(CARRIES) !== null;
 export const host = (name) => name.slice(0, name.lastIndexOf("-"));
 
 function keep(all) {
   const called = all.filter((it) => it.isUsed).slice(0, USED_MAX);
   const others = all.filter((it) => !it.isUsed).slice(0, KNOWN_MAX - USED_MAX);
-  localStorage.setItem(KNOWN, JSON.stringify([...called, ...others]));
+  storage.setItem(KNOWN, JSON.stringify([...called, ...others]));
 }
 
 /** Tells the device whom to call. The browser asks its question at the first call. */
@@ -73,7 +74,7 @@ export const counted = (count) => say(count === 1 ? "one-payment" : "so-many-pay
 
 function Carrying({ trips }) {
   const change = ({ target }) => {
-    target.checked ? localStorage.setItem(CARRIES, "yes") : localStorage.removeItem(CARRIES);
+    target.checked ? storage.setItem(CARRIES, "yes") : storage.removeItem(CARRIES);
     callBoxes();
   };
   return html`<div class="steps"><label class="tick"><input type="checkbox" defaultChecked=${carries()} onChange=${change} /><b>${say("carry")}</b></label>

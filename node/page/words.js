@@ -28,7 +28,11 @@ export async function learnWords(folder) {
 /** Switches to the next language, for good. */
 export async function switchLanguage() {
   const next = after(language);
-  localStorage.setItem(CHOSEN, next);
+  try {
+    localStorage.setItem(CHOSEN, next);
+  } catch {
+    // Storage is full. The language lasts until the page closes.
+  }
   await speak(next);
 }
 

@@ -69,6 +69,8 @@ function write({ file, at, bytes, empties_other }, part) {
   } catch (error) {
     // Nothing that rests on it leaves. The page opens the device anew, from what is there.
     postMessage({ state: "full", detail: String(error) });
+    // An uncaught error would make the page restart this worker at once, and hide the cause.
+    addEventListener("error", (event) => event.preventDefault());
     end();
     throw error;
   }
@@ -145,7 +147,13 @@ function phone() {
 
 /** Trusts the phone's clock until the bank answers. */
 const resetClock = () => tell({ clock: { bank_ms: Date.now() } });
-const syncClock = () => askBank("/v1/bank").then(({ now_ms }) => tell({ clock: { bank_ms: now_ms } }), () => {});
+
+/** Whether the last attempt to read the bank's clock has failed. The bank refuses requests with a wrong time. */
+let isClockStale = false;
+const syncClock = () => askBank("/v1/bank").then(({ now_ms }) => {
+  isClockStale = false;
+  tell({ clock: { bank_ms: now_ms } });
+}, () => { isClockStale = true; });
 
 /** Asks the bank's gateway itself. */
 async function askBank(path, body, headers = {}) {
@@ -271,6 +279,7 @@ async function answer({ path, body }) {
   }
   if (path === "/v1/bank") return { answer: await askBank(path) };
   if (path.startsWith("/v1/account") || path === "/v1/logins/device" || path === "/v1/counter") {
+    if (isClockStale) syncClock();
     const { answer, refused } = tell({ ask: { path: "/v1/bank/request", body: { path, body } } });
     return refused ? { refused } : { answer: await askBank(answer.path, answer.body, answer.headers) };
   }

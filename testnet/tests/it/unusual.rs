@@ -201,6 +201,36 @@ fn a_full_memory_is_said_and_nothing_is_lost() {
     ravi.sees("from Asha").unwrap();
 }
 
+#[test]
+#[ignore = "browser: needs chromium, page"]
+fn shop_with_full_storage_sells_and_is_told_that_no_payment_is_lost() {
+    let (bank, driver) = (Counter::open().unwrap(), Driver::start().unwrap());
+    let [ravi, asha] = ["Ravi", "Asha"].map(|name| bank.welcome(&driver, name, false).unwrap());
+    let code: &Path = &bank.dir().join("code.png");
+    let fill = "for (let size = 1 << 22, at = 0; size > 0; at++) \
+        try { localStorage.setItem(at, 'x'.repeat(size)); } catch { size >>= 1; }";
+    ravi.run(fill).unwrap();
+    ask(&ravi, "40", "chai", code);
+    ravi.press("Cancel").unwrap();
+    pay(&asha, code, "Pay ₹40");
+    ravi.sees("Asha has paid ₹40 for a sale that you cancelled").unwrap();
+    ravi.press("Keep it").unwrap();
+    asha.press("Done").unwrap();
+
+    ravi.run("Object.keys(localStorage).filter((it) => /^\\d/.test(it)).forEach((it) => localStorage.removeItem(it))").unwrap();
+    ask(&ravi, "27", "chai", code);
+    let origin = ravi.run("return location.origin").unwrap();
+    let quota = |parts: Value| ravi.command("Storage.overrideQuotaForOrigin", &parts).unwrap();
+    quota(json!({ "origin": origin, "quotaSize": 1 }));
+    ravi.reload().unwrap();
+    pay(&asha, code, "Pay ₹27");
+    ravi.sees("do not ask them to pay again").unwrap();
+    keep(&ravi, "full-shop");
+    quota(json!({ "origin": origin }));
+    ravi.press("Open it again").unwrap();
+    ravi.sees("₹27 from Asha").unwrap();
+}
+
 /// A picture of the code that Ravi has on his wall.
 fn wall(bank: &Counter, ravi: &Window<'_>) -> PathBuf {
     ravi.press("Get paid").unwrap();
@@ -279,6 +309,27 @@ fn a_clock_that_is_wrong_is_allowed_for() {
     asha.press("Done").unwrap();
     asha.press("until").unwrap();
     asha.sees("This phone's clock is 20 minutes ahead of your bank's").unwrap();
+}
+
+/// The link to the bank survives the jump, so no new connection corrects the clock.
+#[test]
+#[ignore = "browser: needs chromium, page"]
+fn clock_that_jumps_during_a_short_outage_is_corrected_afterwards() {
+    let (mut bank, page) = (Counter::open().unwrap(), tempfile::tempdir().unwrap());
+    copy_dir(&paths::page().unwrap(), page.path()).unwrap();
+    let jump = "const [right, reach] = [Date.now, fetch], test = new BroadcastChannel('test');
+        test.onmessage = ({ data }) => {
+          Date.now = () => right() + 86_400_000;
+          self.fetch = data === 'outage' ? () => Promise.reject(new Error()) : reach;
+        };";
+    edit_page_file(&page.path().join("worker.js"), |code| format!("{code}\n{jump}"));
+    bank.serve(page.path()).unwrap();
+    let driver = Driver::start().unwrap();
+    let asha = bank.welcome(&driver, "Asha", false).unwrap();
+    for (state, text) in [("outage", "No network"), ("restored", "You have")] {
+        asha.run(&format!("new BroadcastChannel('test').postMessage('{state}')")).unwrap();
+        asha.sees(text).unwrap();
+    }
 }
 
 /// What a bank keeps for a customer is bounded, well formed, and changed by nobody else.

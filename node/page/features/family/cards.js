@@ -7,6 +7,7 @@ import { findMandate, isInForce } from "/page/features/family/model.js";
 import { unanswered } from "/page/online.js";
 import { Icon, Seal } from "/page/parts.js";
 import { called } from "/page/payment.js";
+import { storage } from "/page/storage.js";
 import { money, say } from "/page/words.js";
 
 /** @typedef {import("./model.js").Notice} Notice */
@@ -28,12 +29,12 @@ const isOverridden = ({ what, mandate, amount_minor: minor, at }) => what === "f
 /** Unread notices, except those of invitations and approvals, which have their own cards. */
 const unreadNotices = () =>
   family().notices.filter((it) => /paid|refused|violated|digest/.test(it.what) && !isOverridden(it)
-    && !localStorage.getItem(READ)?.includes(it.id));
+    && !storage.getItem(READ)?.includes(it.id));
 
 /** @param {string} [mandate] Marks this mandate's notices as read or, without one, the digest's. */
 export function markRead(mandate) {
   const unread = unreadNotices().filter((it) => it.mandate !== mandate);
-  localStorage.setItem(READ, family().notices.filter((it) => !unread.includes(it)).map((it) => it.id).join());
+  storage.setItem(READ, family().notices.filter((it) => !unread.includes(it)).map((it) => it.id).join());
 }
 
 /** @param {{ name?: string, icon?: string, text: string, detail?: string, button?: string, open: () => void }} props */
@@ -72,12 +73,12 @@ export function urgentCards(own, go) {
 /** @param {Go} go Tells a spender that a mandate has ended, unless another has replaced it. */
 function endedCards(go) {
   const own = family().mandates.filter((it) => it.role === "spender");
-  const dismissed = localStorage.getItem(DISMISSED) ?? "";
+  const dismissed = storage.getItem(DISMISSED) ?? "";
   const current = own.filter(isInForce).map((it) => it.kind + it.supervisor.account);
   const ended = own.filter((it) => it.state === "revoked" && !dismissed.includes(it.id) && !current.includes(it.kind + it.supervisor.account));
   return ended.slice(0, 1).map(({ id, kind, supervisor }) => {
     const dismiss = () => {
-      localStorage.setItem(DISMISSED, `${dismissed},${id}`);
+      storage.setItem(DISMISSED, `${dismissed},${id}`);
       go("Home");
     };
     return html`<${Card} key=${id} name=${supervisor.name} text=${say(`family-ended-${kind}`, supervisor)} button="done" open=${dismiss} />`;
