@@ -3,8 +3,8 @@
 import { html, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
 import { ask } from "/page/device.js";
+import { storage } from "/page/fallback-storage.js";
 import { Back, Bar, Dock, Icon } from "/page/parts.js";
-import { storage } from "/page/storage.js";
 import { language, say } from "/page/words.js";
 
 const WANTED = "notify";

@@ -2,10 +2,10 @@
 
 import { html } from "/page/vendor/preact.js";
 import { ask } from "/page/device.js";
+import { storage } from "/page/fallback-storage.js";
 import { Seal } from "/page/parts.js";
 import { bankNow, called, sureness } from "/page/payment.js";
 import { people } from "/page/people.js";
-import { storage } from "/page/storage.js";
 
 /** @typedef {{ who: string, name: string }} Payee `who` is a device or an account. */
 

@@ -4,12 +4,12 @@ import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { markTold } from "/page/arrived.js";
 import { Code, Copy, Problem } from "/page/codes.js";
 import { ask } from "/page/device.js";
+import { storage } from "/page/fallback-storage.js";
 import { atCounter } from "/page/online.js";
 import { Back, Bar, Dock, Marks, Sum, Yet } from "/page/parts.js";
 import { bankNow, called, sureness } from "/page/payment.js";
 import { close, openSale, storedSale } from "/page/sale.js";
 import { Slip } from "/page/slip.js";
-import { storage } from "/page/storage.js";
 import { clock, day, has, say } from "/page/words.js";
 
 /** @typedef {{ ref: string, code: string, amount_minor: number, currency: string }} Receipt */

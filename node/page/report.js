@@ -2,10 +2,10 @@
 
 import { html, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
+import { storage } from "/page/fallback-storage.js";
 import { atCounter, why } from "/page/online.js";
 import { Back, Bar, Dock } from "/page/parts.js";
 import { called } from "/page/payment.js";
-import { storage } from "/page/storage.js";
 import { clock, date, day, money, say } from "/page/words.js";
 
 const TEXT_MAX = 500;

@@ -2,7 +2,7 @@
 
 import { html } from "/page/vendor/preact.js";
 import { table } from "/page/device.js";
-import { storage } from "/page/storage.js";
+import { storage } from "/page/fallback-storage.js";
 import { say } from "/page/words.js";
 
 const STORED = "first-screen";

@@ -1,9 +1,9 @@
 // Sales that need the shopkeeper's attention. The wallet never returns a payment by itself: it asks.
 
 import { html } from "/page/vendor/preact.js";
+import { storage } from "/page/fallback-storage.js";
 import { bankNow, called, sureness } from "/page/payment.js";
 import { cancelled, isForOneSale, leftSales, pays, resume } from "/page/sale.js";
-import { storage } from "/page/storage.js";
 import { Card } from "/page/waiting.js";
 import { clock, money, say } from "/page/words.js";
 

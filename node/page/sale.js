@@ -1,8 +1,8 @@
 // The sale that is open: one request until it is paid or taken back, whatever becomes of the page meanwhile.
 
 import { ask, phone } from "/page/device.js";
+import { storage } from "/page/fallback-storage.js";
 import { bankNow } from "/page/payment.js";
-import { storage } from "/page/storage.js";
 
 const KEPT = "sale";
 

@@ -2,12 +2,12 @@
 
 import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
+import { storage } from "/page/fallback-storage.js";
 import { back, useKept } from "/page/navigation.js";
 import { atCounter } from "/page/online.js";
 import { Back, Bar, Dock, Seal } from "/page/parts.js";
 import { payAgain, recentPayees } from "/page/payees.js";
 import { NAME_MAX, keep, people, seen } from "/page/people.js";
-import { storage } from "/page/storage.js";
 import { say } from "/page/words.js";
 
 /**

@@ -3,9 +3,9 @@
 import { html, useEffect, useState } from "/page/vendor/preact.js";
 import { Problem } from "/page/codes.js";
 import { ask } from "/page/device.js";
+import { storage } from "/page/fallback-storage.js";
 import { Back, Bar, Dock, Icon } from "/page/parts.js";
 import { platform } from "/page/platform.js";
-import { storage } from "/page/storage.js";
 import { clock, say, shortDay, weekday } from "/page/words.js";
 
 const [KNOWN, CARRIES] = ["boxes", "carries"];

@@ -1,13 +1,13 @@
 // The home screen's cards: approval requests, payments that wait for one, invitations and unread notices.
 
 import { html } from "/page/vendor/preact.js";
+import { storage } from "/page/fallback-storage.js";
 import { family } from "/page/family.js";
 import { hasLock } from "/page/features/family/lock.js";
 import { findMandate, isInForce } from "/page/features/family/model.js";
 import { unanswered } from "/page/online.js";
 import { Icon, Seal } from "/page/parts.js";
 import { called } from "/page/payment.js";
-import { storage } from "/page/storage.js";
 import { money, say } from "/page/words.js";
 
 /** @typedef {import("./model.js").Notice} Notice */
