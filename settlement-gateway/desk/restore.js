@@ -24,6 +24,9 @@ export const withLocalTimes = (text) => text.replace(/\d{4}-\d\d-\d\dT[\d:]{8}Z/
   return `${longDay(seconds)}, ${clock(seconds)}`;
 });
 
+/** @param {string} text Drops the device's ID, because its owner is named instead. */
+const withoutDevice = (text) => text.replace(/: \d+-[\da-f]{64}:/, "");
+
 /** @returns {{ tasks: Task[], total: number }} */
 export const useRestoreTasks = () => useData(at(["restore-tasks"]), REFRESH_MS).data ?? { tasks: [], total: 0 };
 
@@ -40,7 +43,7 @@ export function RestoreTasks() {
   const { role } = whoIsHere();
   /** @param {Task} task */
   const line = ({ id, detail, account }) => html`<li key=${id ?? account}>
-    <p>${account && html`<${Customer} account=${account} />: `}${withLocalTimes(detail)}.</p>
+    <p>${account && html`<${Customer} account=${account} />: `}${withLocalTimes(account ? withoutDevice(detail) : detail)}.</p>
     ${id && role === "admin" && html`<p class="buttons"><${Offer} kind="restore-tasks-close" task=${id} /></p>`}</li>`;
   return total > 0 && html`<section class="card restore" aria-labelledby="restore"><h2 id="restore">${say("restore-tasks")}</h2>
     <ul class="lines">${tasks.slice(0, SHOWN_MAX).map(line)}</ul>
