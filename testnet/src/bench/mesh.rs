@@ -1,9 +1,12 @@
 //! What the mesh costs one phone in a month, as its bank grows. An Android app's node and a web
-//! wallet pay each other beside a real gateway, whose clock advances half an hour at a time.
+//! wallet pay each other beside a real gateway, whose clock advances half an hour at a time. The
+//! gateway's capacity is measured in `load`.
 
 mod app;
 mod bank;
 mod customers;
+mod device;
+mod load;
 mod meter;
 mod wallet;
 
@@ -14,11 +17,11 @@ use crate::town::report::Report;
 use anyhow::{Result, bail, ensure};
 use app::Phone;
 use bank::Bank;
-use clap::{Args, value_parser};
+use clap::{Args, ValueEnum, value_parser};
 use customers::Customers;
 use meter::Meter;
 use serde::Serialize;
-use serde_json::json;
+use serde_json::{Value, json};
 use std::thread;
 use std::time::{Duration, Instant};
 use wallet::Wallet;
@@ -46,6 +49,16 @@ const CONNECTED_WALLETS: usize = 64;
 /// Only a stuck run waits this long.
 const TIMEOUT: Duration = Duration::from_secs(1_800);
 
+/// A mesh benchmark case.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+#[non_exhaustive]
+pub enum Case {
+    /// One phone's mobile data, in banks of several sizes.
+    Traffic,
+    /// Payments a second and their latency, from many connected phones.
+    Load,
+}
+
 /// Options of the bench.
 #[derive(Clone, Debug, Args)]
 #[non_exhaustive]
@@ -59,6 +72,15 @@ pub struct MeshArgs {
     /// Simulated days, from which a month is extrapolated.
     #[arg(long, value_name = "N", default_value_t = 2, value_parser = value_parser!(u32).range(1..=5))]
     pub days: u32,
+    /// Connected phones in the case `load`.
+    #[arg(long, value_name = "N", default_value_t = 10_000, value_parser = value_parser!(u32).range(2..=16_000))]
+    pub phones: u32,
+    /// Duration of each phase of `load`, in seconds.
+    #[arg(long, value_name = "N", default_value_t = 20, value_parser = value_parser!(u64).range(1..=600))]
+    pub seconds: u64,
+    /// Run only these cases.
+    #[arg(long, value_name = "CASES", value_delimiter = ',', value_enum)]
+    pub only: Vec<Case>,
     /// Print exactly one JSON object on standard output instead of the table.
     #[arg(long)]
     pub json: bool,
@@ -84,20 +106,32 @@ struct Size {
     freezes_known: u64,
 }
 
-/// Measures all sizes side by side, because most of the time is spent waiting.
+/// Measures the cases that the options name.
 ///
 /// # Errors
 /// When a gateway or a device fails, or a person interrupts.
 pub fn run(args: &MeshArgs) -> Result<Report> {
     let progress = Progress::new(Instant::now());
+    let runs = |case| args.only.is_empty() || args.only.contains(&case);
+    let (mut facts, mut expectations) = (json!({}), Expectations::default());
+    if runs(Case::Traffic) {
+        facts = traffic(args, &progress, &mut expectations)?;
+    }
+    if runs(Case::Load) {
+        let lasts = Duration::from_secs(args.seconds);
+        facts["load"] = load::run(args.phones, lasts, &progress, &mut expectations)?;
+    }
+    Ok(Report { facts, expectations, elapsed_ms: progress.elapsed_ms(), ..Report::default() })
+}
+
+/// Measures all sizes side by side, because most of the time is spent waiting.
+fn traffic(args: &MeshArgs, progress: &Progress, expectations: &mut Expectations) -> Result<Value> {
     let sizes: Vec<Size> = thread::scope(|scope| {
-        let progress = &progress;
         let start = |&customers| scope.spawn(move || measure(customers, args, progress));
         let runs: Vec<_> = args.customers.iter().map(start).collect();
         let runs = runs.into_iter().map(thread::ScopedJoinHandle::join);
         runs.map(|run| run.unwrap_or_else(|_| bail!("a run panicked"))).collect::<Result<_>>()
     })?;
-    let mut expectations = Expectations::default();
     for size in &sizes {
         let (first, last) = (size.daily_bytes[0], size.daily_bytes[size.daily_bytes.len() - 1]);
         for (name, value, most) in [
@@ -110,8 +144,7 @@ pub fn run(args: &MeshArgs) -> Result<Report> {
             expectations.at_most(format!("{name}_at_{}", size.customers), value, most);
         }
     }
-    let facts = json!({ "days": args.days, "sizes": sizes });
-    Ok(Report { facts, expectations, elapsed_ms: progress.elapsed_ms(), ..Report::default() })
+    Ok(json!({ "days": args.days, "sizes": sizes }))
 }
 
 fn measure(count: u32, args: &MeshArgs, progress: &Progress) -> Result<Size> {

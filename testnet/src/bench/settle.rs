@@ -186,6 +186,26 @@ pub fn run(args: &SettleArgs) -> Result<Report> {
     Ok(run.facts.report(Ceiling::of(&run.rounds), progress.elapsed_ms()))
 }
 
+/// Measures the engine's rate for single submissions by this many payers, as the case `batches` does.
+pub(super) fn single_submissions_per_s(authors: usize) -> Result<u64> {
+    const PAYMENTS_EACH: usize = 8;
+    let dir = directory(None)?;
+    let world = World::new(dir.path(), 1, authors, authors * PAYMENTS_EACH)?;
+    let (engine, measured) = (warm_engine(&world, dir.path())?, authors..world.items.len());
+    Ok(load::closed(&engine, &world.items, measured, (1, CLIENTS), ROW)?.per_s())
+}
+
+/// Starts an engine, and submits each author's first payment, so that it has their shared secrets.
+fn warm_engine(world: &World, dir: &Path) -> Result<Engine> {
+    let (engine, known) = (Engine::start(world, dir, true)?, world.authors.len());
+    for first in (0..known).step_by(ITEMS_PER_SUBMISSION_MAX) {
+        let part = first..known.min(first + ITEMS_PER_SUBMISSION_MAX);
+        let how = (part.len(), 1);
+        load::closed(&engine, &world.items, part, how, UNTIL_DONE)?;
+    }
+    Ok(engine)
+}
+
 fn directory(given: Option<&Path>) -> Result<tempfile::TempDir> {
     let mut builder = tempfile::Builder::new();
     let builder = builder.prefix("hundi-settle-");
@@ -271,24 +291,11 @@ impl Run<'_> {
         self.world.authors.len()..self.world.items.len()
     }
 
-    /// An engine of its own that has been running: it has agreed with every author on the secret that it
-    /// keeps.
-    fn running(&self) -> Result<Engine> {
-        let engine = Engine::start(self.world, self.dir, true)?;
-        let known = self.measured().start;
-        for first in (0..known).step_by(ITEMS_PER_SUBMISSION_MAX) {
-            let part = first..known.min(first + ITEMS_PER_SUBMISSION_MAX);
-            let how = (part.len(), 1);
-            load::closed(&engine, &self.world.items, part, how, UNTIL_DONE)?;
-        }
-        Ok(engine)
-    }
-
     /// One round of half of the most that the engine does, on an engine of its own. The most is measured
     /// right before, because machines are not equally fast at different times.
     fn half(&mut self, batch: usize) -> Result<Offered> {
         let most = (batch, self.most(batch)?.per_s());
-        let engine = self.running()?;
+        let engine = warm_engine(self.world, self.dir)?;
         let (items, seed) = (&self.world.items[self.measured()], self.args.seed);
         let offered = load::open(&engine, items, most, seed, self.row_time())?;
         self.end(engine, self.known() + offered.row.payments)?;
@@ -298,7 +305,7 @@ impl Run<'_> {
 
     /// One row on an engine of its own.
     fn closed(&mut self, batch: usize, clients: usize) -> Result<Row> {
-        let engine = self.running()?;
+        let engine = warm_engine(self.world, self.dir)?;
         let (all, how) = (self.measured(), (batch, clients));
         let row = load::closed(&engine, &self.world.items, all, how, self.row_time())?;
         self.end(engine, self.known() + row.payments)?;

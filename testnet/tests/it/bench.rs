@@ -96,6 +96,19 @@ fn a_plot_needs_the_case_that_it_draws() {
     assert_eq!(output.unwrap().status.code(), Some(2));
 }
 
+#[test]
+#[ignore = "long: a bench"]
+fn connected_phones_pay_and_receive_their_outcomes() {
+    let args = ["bench", "mesh", "--only", "load", "--json", "--phones", "8", "--seconds", "1"];
+    let output = Command::new(PROGRAM).args(args).output().unwrap();
+    let progress = String::from_utf8_lossy(&output.stderr);
+    let report: Value = serde_json::from_slice(&output.stdout).expect(&progress);
+    let load = &report["load"];
+    assert_eq!((number(load, "phones"), &report["sizes"]), (8, &Value::Null));
+    assert!(number(load, "p95_ms") >= number(load, "p50_ms").max(1), "{report}");
+    assert!(load["ratio_to_engine"].is_number(), "{report}");
+}
+
 /// More phones than a gateway tells everything, on real sockets. Only counts are judged at this size.
 #[test]
 #[ignore = "long: a bench"]

@@ -7,6 +7,7 @@ use crate::bench::counter;
 use crate::bench::scale::seed::{customer, fill_with, id};
 use anyhow::{Context, Result, ensure};
 use hundi_journal::input::{GrantTerms, Input, Operation, OperationKind};
+use hundi_ledger::id::{PublicKey, SealingKey};
 use hundi_ledger::record::freeze::FreezeReason;
 use hundi_ledger::seal::SealingSecret;
 use hundi_ledger::sign::SecretKey;
@@ -30,27 +31,35 @@ pub(super) fn frozen_recently(customers: u32) -> u32 {
     (customers * ALERT_DAYS).div_ceil(PHONE_DAYS)
 }
 
+/// Funds a customer's account, and enrols a phone.
+pub(super) fn enrolment(number: u32, key: PublicKey, sealing: SealingKey) -> [Input; 2] {
+    let (customer, currency) = (customer(number), rupees());
+    let fund = Operation {
+        kind: OperationKind::Fund(customer),
+        currency,
+        amount: amount(20 * LIMIT_MINOR),
+        reference: id("fund", number),
+    };
+    [Input::Operate(fund), Input::Enrol { customer, key, sealing, currency, display_name: None }]
+}
+
+pub(super) fn limit(author: PublicKey) -> Input {
+    let terms = GrantTerms::prefunded(amount(LIMIT_MINOR));
+    let terms = GrantTerms { expiry_seconds: EXPIRY_DAYS * 86_400, ..terms };
+    Input::IssueGrant { author, terms }
+}
+
 /// Fills the stopped gateway's books.
 pub(super) fn seed(home: &Path, customers: u32) -> Result<()> {
     let inputs = move |number: u32| {
-        let (seed, customer) = (counter::seed(number as usize), customer(number));
+        let seed = counter::seed(number as usize);
         let key = SecretKey::from_seed(&seed).public();
-        let sealing = SealingSecret::from_bytes(&seed).public();
-        let fund = Operation {
-            kind: OperationKind::Fund(customer),
-            currency: rupees(),
-            amount: amount(20 * LIMIT_MINOR),
-            reference: id("fund", number),
-        };
-        let terms = GrantTerms::prefunded(amount(LIMIT_MINOR));
-        let terms = GrantTerms { expiry_seconds: EXPIRY_DAYS * 86_400, ..terms };
         let from_last = customers - 1 - number;
         let is_frozen = from_last < frozen_long_ago(customers) + frozen_recently(customers);
         let has_limit = from_last >= frozen_long_ago(customers);
-        let enrol = Input::Enrol { customer, key, sealing, currency: rupees(), display_name: None };
-        [Input::Operate(fund), enrol]
+        enrolment(number, key, SealingSecret::from_bytes(&seed).public())
             .into_iter()
-            .chain(has_limit.then_some(Input::IssueGrant { author: key, terms }))
+            .chain(has_limit.then(|| limit(key)))
             .chain(is_frozen.then_some(Input::Freeze { author: key, reason: FreezeReason::Lost }))
     };
     fill_with(home, customers, |_, _| (0..customers).flat_map(inputs))

@@ -1,12 +1,11 @@
-//! The web wallet's device, which browsers run as WebAssembly. This module plays its worker: it
-//! makes the same requests and carries the same frames.
+//! Plays the web wallet's worker: it makes the same requests and carries the same frames.
 
 use super::bank::Bank;
+use super::device::Device;
 use super::meter::Meter;
 use super::{PAYMENT_MINOR, until};
-use anyhow::{Context, Result, bail};
-use hundi_browser::call::{BANK, Call, CallKind};
-use hundi_browser::phone::Phone;
+use anyhow::{Context, Result};
+use hundi_browser::call::{BANK, CallKind};
 use hundi_node::daemon::Clock;
 use serde_json::{Value, json};
 use std::io::ErrorKind;
@@ -14,13 +13,10 @@ use std::net::{SocketAddr, TcpStream};
 use tokio_tungstenite::tungstenite::{self, Message, WebSocket};
 
 pub(super) struct Wallet {
-    device: Phone,
-    name: String,
-    calls: u64,
+    device: Device,
     proxy: SocketAddr,
     http: ureq::Agent,
     socket: Option<WebSocket<TcpStream>>,
-    wake_ms: Option<u64>,
     pub(super) alerts_after_first_session: u64,
 }
 
@@ -28,16 +24,12 @@ impl Wallet {
     /// Joins the bank and stays connected.
     pub(super) fn join(bank: &Bank, meter: &Meter, name: &str) -> Result<Self> {
         let mut wallet = Self {
-            device: Phone::default(),
-            name: name.to_owned(),
-            calls: 0,
+            device: Device::new(name)?,
             proxy: meter.address,
             http: ureq::Agent::config_builder().proxy(None).build().into(),
             socket: None,
-            wake_ms: None,
             alerts_after_first_session: 0,
         };
-        wallet.call(CallKind::Open { first: 0 }, &[])?;
         let (shown, invitation) = (wallet.sync_clock()?, Some(bank.invite(name)?));
         let join =
             CallKind::Join { bank: serde_json::from_value(shown)?, origin: bank.url(), invitation };
@@ -53,19 +45,14 @@ impl Wallet {
     }
 
     fn call(&mut self, what: CallKind, bytes: &[u8]) -> Result<Value> {
-        self.calls += 1;
-        let entropy = blake3::hash(format!("{} {}", self.name, self.calls).as_bytes()).to_string();
-        let reply = self.device.call(Call { now_ms: Clock::system_ms(), entropy, what }, bytes);
-        self.wake_ms = reply.wake_ms;
-        if let Some(socket) = &mut self.socket {
-            for frame in reply.parts().1 {
-                ignore_would_block(socket.send(Message::binary(frame.to_vec())))?;
-            }
-        }
-        match reply.refused {
-            Some(problem) => bail!("{} refuses: {}", self.name, problem.detail),
-            None => Ok(reply.answer.unwrap_or_default()),
-        }
+        let answer = self.device.call(what, bytes);
+        self.flush().and(answer)
+    }
+
+    fn flush(&mut self) -> Result<()> {
+        let frames = std::mem::take(&mut self.device.outbox);
+        let Some(socket) = &mut self.socket else { return Ok(()) };
+        frames.into_iter().try_for_each(|it| ignore_would_block(socket.send(it.into())).map(drop))
     }
 
     fn ask(&mut self, path: &str, body: Option<Value>) -> Result<Value> {
@@ -104,7 +91,7 @@ impl Wallet {
                 None => break,
             };
         }
-        if self.wake_ms.is_some_and(|due| due <= Clock::system_ms()) {
+        if self.device.wake_ms.is_some_and(|due| due <= Clock::system_ms()) {
             self.call(CallKind::Tick, &[])?;
         }
         Ok(())
@@ -122,16 +109,16 @@ impl Wallet {
 
     /// Returns the payment's route.
     pub(super) fn pay(&mut self, request: &Value) -> Result<String> {
-        let payment = self.ask("/v1/payments", Some(json!({ "uri": request })))?;
-        Ok(format!("/v1/payments/{}", payment["id"].as_str().context("a payment has an id")?))
+        let payment = self.device.pay(json!({ "uri": request }));
+        self.flush().and(payment)
     }
 
     pub(super) fn is_settled(&mut self, payment: &str) -> bool {
-        self.ask(payment, None).is_ok_and(|it| it["state"] == "settled")
+        self.device.is_settled(payment)
     }
 
     pub(super) fn left_minor(&mut self) -> Result<u64> {
-        Ok(self.ask("/v1/balance", None)?["left_minor"].as_u64().unwrap_or(0))
+        self.device.left_minor()
     }
 
     pub(super) fn has_both_grants(&mut self) -> Result<bool> {

@@ -1,0 +1,56 @@
+//! The web wallet's device, which browsers run as WebAssembly, without its worker's network.
+
+use anyhow::{Context, Result, bail};
+use hundi_browser::call::{Call, CallKind};
+use hundi_browser::phone::Phone;
+use hundi_node::daemon::Clock;
+use serde_json::Value;
+
+pub(super) struct Device {
+    phone: Phone,
+    name: String,
+    calls: u64,
+    /// Frames for the bank, which the owner sends.
+    pub(super) outbox: Vec<Vec<u8>>,
+    /// When the device next needs a tick, in Unix milliseconds.
+    pub(super) wake_ms: Option<u64>,
+}
+
+impl Device {
+    /// Opens an empty device. Its keys and randomness follow from its name.
+    pub(super) fn new(name: &str) -> Result<Self> {
+        let (phone, name) = (Phone::default(), name.to_owned());
+        let mut device = Self { phone, name, calls: 0, outbox: Vec::new(), wake_ms: None };
+        device.call(CallKind::Open { first: 0 }, &[]).map(|_| device)
+    }
+
+    pub(super) fn call(&mut self, what: CallKind, bytes: &[u8]) -> Result<Value> {
+        self.calls += 1;
+        let entropy = blake3::hash(format!("{} {}", self.name, self.calls).as_bytes()).to_string();
+        let reply = self.phone.call(Call { now_ms: Clock::system_ms(), entropy, what }, bytes);
+        self.wake_ms = reply.wake_ms;
+        self.outbox.extend(reply.parts().1.into_iter().map(<[u8]>::to_vec));
+        match reply.refused {
+            Some(problem) => bail!("{} refuses: {}", self.name, problem.detail),
+            None => Ok(reply.answer.unwrap_or_default()),
+        }
+    }
+
+    pub(super) fn ask(&mut self, path: &str, body: Option<Value>) -> Result<Value> {
+        self.call(CallKind::Ask { path: path.to_owned(), body }, &[])
+    }
+
+    /// Signs a payment. Returns its route.
+    pub(super) fn pay(&mut self, order: Value) -> Result<String> {
+        let payment = self.ask("/v1/payments", Some(order))?;
+        Ok(format!("/v1/payments/{}", payment["id"].as_str().context("a payment has an id")?))
+    }
+
+    pub(super) fn is_settled(&mut self, payment: &str) -> bool {
+        self.ask(payment, None).is_ok_and(|it| it["state"] == "settled")
+    }
+
+    pub(super) fn left_minor(&mut self) -> Result<u64> {
+        Ok(self.ask("/v1/balance", None)?["left_minor"].as_u64().unwrap_or(0))
+    }
+}
