@@ -81,6 +81,9 @@ pub(crate) struct Mirror {
     file: Mutex<Result<MirrorFile, Outage>>,
 }
 
+// Keeps the public `Sqlite` unwind-safe. A panic between two commits leaves what a crash leaves.
+impl std::panic::RefUnwindSafe for Mirror {}
+
 #[derive(Debug, Default)]
 struct Outage {
     cause: String,

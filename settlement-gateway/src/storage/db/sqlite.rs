@@ -9,6 +9,7 @@ use rusqlite::types::{Null, ValueRef};
 use rusqlite::{Connection, Error, ToSql, TransactionBehavior};
 use std::fs::OpenOptions;
 use std::os::unix::fs::OpenOptionsExt;
+use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -23,6 +24,9 @@ pub struct Sqlite {
     connection: Arc<Mutex<Connection>>,
     mirror: Option<Arc<Mirror>>,
 }
+
+// Auto traits are part of the public API.
+const _: fn(&Sqlite) -> &(dyn UnwindSafe + RefUnwindSafe) = |db| db;
 
 impl Sqlite {
     /// Opens and migrates the database. A missing file is created with mode 0600.
