@@ -144,7 +144,7 @@ pub(crate) async fn find_original(
     body: &Pay,
 ) -> Result<Option<Payment>, Problem> {
     let asked = payees::decode_payment_code(app, &body.to).ok();
-    let sale = asked.as_ref().and_then(|it| payment_codes::single_use_reference(&app, it));
+    let sale = asked.as_ref().and_then(|it| payment_codes::single_use_reference(app, it));
     let mut once = None;
     match payees::identify(app, me.actor(), &body.to, &[]).await {
         Ok(Identified::Alias(alias)) => {
