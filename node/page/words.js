@@ -13,8 +13,10 @@ export let language = "en";
 /** Loads the language that was chosen, or the browser's. */
 export async function speak(wanted = localStorage.getItem(CHOSEN)) {
   const known = [wanted, ...navigator.languages.map((it) => it.split("-")[0])];
-  language = known.find((it) => TAGS.includes(it)) ?? "en";
-  words = Object.assign(...(await Promise.all(wordFolders.map(async (folder) => (await fetch(`${folder}/${language}.json`)).json()))));
+  const tag = known.find((it) => TAGS.includes(it)) ?? "en";
+  words = Object.assign(...(await Promise.all(wordFolders.map(async (folder) => (await fetch(`${folder}/${tag}.json`)).json()))));
+  // Only now, because a screen that is drawn in a new language begins anew.
+  language = tag;
   document.documentElement.lang = language;
 }
 
