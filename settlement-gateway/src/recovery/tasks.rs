@@ -118,9 +118,9 @@ pub(super) fn checklist(bank: &Bank, settings: &Settings, lost: Lost) -> Vec<Tas
         )
     } else {
         format!(
-            "Enter again the cash, online payments and transfers made after {since}, from slips and \
-             statements: without an operations file, they are lost unless an accounts file had them. \
-             Vouchers, tokens, pauses and revocations from that period are lost too"
+            "Enter again the cash, online payments and transfers after {since} that the books \
+             lack: compare each with its slip or statement first. Without an operations file they \
+             are lost, as are vouchers, tokens, pauses and revocations from that period"
         )
     };
     let names = (lost.names > 0).then(|| {
