@@ -122,15 +122,16 @@ struct Phase {
 
 /// The connected phones. Each pays the wall code of the next one.
 struct Crowd {
-    orders: Vec<mpsc::UnboundedSender<Order>>,
+    orders: Vec<mpsc::Sender<Order>>,
     wall_codes: Vec<Value>,
-    events: mpsc::UnboundedReceiver<Result<Event>>,
+    events: mpsc::Receiver<Result<Event>>,
     gateway_pid: u32,
 }
 
 impl Crowd {
     async fn connect(devices: Vec<Device>, address: SocketAddr, gateway_pid: u32) -> Result<Self> {
-        let (report, events) = mpsc::unbounded_channel();
+        // A phone has at most one unread event and one error.
+        let (report, events) = mpsc::channel(2 * devices.len());
         let wall_codes = vec![Value::Null; devices.len()];
         let mut crowd = Self { orders: Vec::new(), wall_codes, events, gateway_pid };
         let mut waiting = devices.into_iter().enumerate();
@@ -169,7 +170,7 @@ impl Crowd {
                 let uri = &self.wall_codes[(phone + 1) % count];
                 let body = json!({ "uri": uri, "amount_minor": 1, "again": true });
                 // A phone that has ended has reported why.
-                drop(self.orders[phone].send(Order { body, due: begun + due }));
+                drop(self.orders[phone].try_send(Order { body, due: begun + due }));
                 sent += 1;
             } else if let Some(Event::Settled { phone, latency }) =
                 self.next(if wait.is_zero() { Duration::from_millis(100) } else { wait }).await?

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 use tokio::net::TcpStream;
-use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tokio_tungstenite::client_async_with_config;
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
@@ -30,7 +30,7 @@ pub(super) enum Event {
     Settled { phone: usize, latency: Duration },
 }
 
-type Reports = UnboundedSender<Result<Event>>;
+type Reports = Sender<Result<Event>>;
 
 /// Starts a phone, which runs until the returned sender is dropped.
 pub(super) fn spawn(
@@ -38,11 +38,11 @@ pub(super) fn spawn(
     device: Device,
     bank: SocketAddr,
     reports: Reports,
-) -> UnboundedSender<Order> {
-    let (sender, orders) = unbounded_channel();
+) -> Sender<Order> {
+    let (sender, orders) = channel(1);
     tokio::spawn(async move {
         if let Err(error) = serve(phone, device, bank, orders, &reports).await {
-            drop(reports.send(Err(error.context(format!("phone {phone}")))));
+            drop(reports.try_send(Err(error.context(format!("phone {phone}")))));
         }
     });
     sender
@@ -52,7 +52,7 @@ async fn serve(
     phone: usize,
     mut device: Device,
     bank: SocketAddr,
-    mut orders: UnboundedReceiver<Order>,
+    mut orders: Receiver<Order>,
     reports: &Reports,
 ) -> Result<()> {
     let stream = TcpStream::connect(bank).await?;
@@ -85,10 +85,10 @@ async fn serve(
         if !is_ready && device.left_minor()? > 0 {
             is_ready = true;
             let mut request = device.ask("/v1/requests", Some(json!({ "standing": true })))?;
-            drop(reports.send(Ok(Event::Ready { phone, wall_code: request["uri"].take() })));
+            drop(reports.try_send(Ok(Event::Ready { phone, wall_code: request["uri"].take() })));
         }
         if let Some((_, due)) = unsettled.take_if(|(payment, _)| device.is_settled(payment)) {
-            drop(reports.send(Ok(Event::Settled { phone, latency: due.elapsed() })));
+            drop(reports.try_send(Ok(Event::Settled { phone, latency: due.elapsed() })));
         }
     }
 }
