@@ -25,6 +25,7 @@ pub mod bank;
 mod cache;
 mod elements;
 pub mod key;
+mod members;
 mod outside;
 pub mod range;
 mod receipt;
@@ -173,6 +174,14 @@ pub struct Replica {
     /// The ids of cached entries.
     cached: BTreeMap<AuthorId, Vec<Hash>>,
     receipts: BTreeMap<AuthorId, VecDeque<Hash>>,
+    /// The number of ids in `cached` and `receipts`.
+    cached_len: usize,
+    /// The ids of expired receipts, each with the bank time until which it is refused.
+    tombstones: BTreeMap<Hash, u32>,
+    /// Authors with a lapsed grant that have yet to be refreshed, if that is done in pages.
+    lapsing: Option<Vec<AuthorId>>,
+    /// The XOR of the members' elements.
+    members: Hash,
     bank_elements: BTreeMap<BankNumber, Hash>,
     core: Accumulator,
     head: Accumulator,
@@ -209,6 +218,10 @@ impl Replica {
             overflows: Overflows::default(),
             cached: BTreeMap::new(),
             receipts: BTreeMap::new(),
+            cached_len: 0,
+            tombstones: BTreeMap::new(),
+            lapsing: None,
+            members: Hash([0; 32]),
             bank_elements: BTreeMap::new(),
             core: Accumulator::default(),
             head: Accumulator::default(),
@@ -266,8 +279,7 @@ impl Replica {
 
     /// How many items are cached.
     pub fn cached_len(&self) -> usize {
-        let receipts: usize = self.receipts.values().map(|ids| ids.len()).sum();
-        self.cached.values().map(Vec::len).sum::<usize>() + receipts
+        self.cached_len
     }
 
     /// How often the replica's limits were reached.
@@ -378,10 +390,9 @@ impl Replica {
         if held.is_some_and(|held| rank(held) >= rank(&record)) {
             return Applied { fault, ..Applied::only(Status::Known) };
         }
-        let before = self.bank_time(bank);
         self.bulletins.insert(bank, record);
         let mut changes = put(&item);
-        changes.extend(self.lapse_bank(bank, before, shelf));
+        changes.extend(self.lapse_bank(bank, shelf));
         self.settle_bank(bank);
         Applied { status: Status::Stored, changes, proven: None, fault }
     }

@@ -128,6 +128,13 @@ impl Verifier {
         all_hold
     }
 
+    /// Like [`Verifier::verify_ahead`], for batches that were verified on other threads.
+    pub fn accept_ahead(&mut self, batches: impl IntoIterator<Item = VerifiedBatch>) {
+        self.ahead.clear();
+        let items = batches.into_iter().flat_map(|batch| batch.0);
+        self.ahead.extend(items.map(|(key, id, signature)| (id, (key, signature))));
+    }
+
     /// [`verify`], with the same verdict on everything.
     ///
     /// # Errors
@@ -179,6 +186,17 @@ impl Verifier {
         if let Some(held) = &mut self.held {
             held.extend(items.iter().map(|(key, id, signature)| (*id, *key, *signature)));
         }
+    }
+}
+
+/// Signatures that have passed [`verify_batch`].
+#[derive(Debug)]
+pub struct VerifiedBatch(Vec<(PublicKey, Hash, Signature)>);
+
+impl VerifiedBatch {
+    /// Verifies the signatures. Returns `None` if any is invalid.
+    pub fn new(items: Vec<(PublicKey, Hash, Signature)>, seed: [u8; 32]) -> Option<Self> {
+        verify_batch(&items, seed).is_ok().then_some(Self(items))
     }
 }
 

@@ -48,7 +48,7 @@ pub use message::{MESSAGE_BYTES_MAX, TAG_ITEM};
 use offer::Offers;
 use streams::{FIRST_CORE, FIRST_HEAD, Receiver, Sender};
 use terms::HeadMode;
-pub use terms::{Filter, PeerTraits, Terms};
+pub use terms::{Filter, PeerTraits, Terms, VillageHint};
 use thiserror::Error;
 use vector::{AuthorInventory, Want};
 
@@ -338,7 +338,8 @@ impl Session {
     }
 
     fn opening(&mut self, replica: &Replica, shelf: &dyn Shelf) -> Vec<Out> {
-        let announces = self.is_scoped || self.terms.announces || self.terms.filter.is_some();
+        let Terms { announces, members_only, filter, .. } = self.terms;
+        let announces = self.is_scoped || announces || members_only || filter.is_some();
         let flags = if announces { self.flags() } else { 0 };
         let values = SaltedDigests {
             core: self.value(replica, self.initiator),
@@ -431,13 +432,15 @@ impl Session {
         replica: &Replica,
         shelf: &dyn Shelf,
     ) -> Vec<Out> {
-        let (mode, force) = (self.head_mode(), force || self.config.force);
+        let mode = self.head_mode();
         let mut outs = Vec::new();
         if self.peer_flags & FLAG_ALERTS != 0 && (mode == HeadMode::Alerts || self.terms.is_gateway)
         {
             outs.push(Out::Send(Message::Flags(self.flags()).encode()));
         }
-        if self.is_comparable(replica) && !force && self.agrees(replica, values.core) {
+        let is_whole = self.is_comparable(replica)
+            || self.terms.members_only && self.whole(replica) == Some(Range::ALL);
+        if is_whole && !force && !self.config.force && self.agrees(replica, values.core) {
             self.stage = Stage::Done;
             let equal = Message::Equal(self.value(replica, self.initiator));
             outs.extend([Out::Send(equal.encode()), Out::Done { in_sync: true }]);

@@ -90,8 +90,7 @@ impl Replica {
         slots.filter_map(|(author, slot)| {
             let cached = self.cached.get(author);
             let element = slot.element.filter(|_| slot.entries > 0 || cached.is_some())?;
-            let mix = |sum: Hash, id: &Hash| Hash(core::array::from_fn(|at| sum.0[at] ^ id.0[at]));
-            Some((author, cached.into_iter().flatten().fold(element, mix)))
+            Some((author, cached.into_iter().flatten().fold(element, xor)))
         })
     }
 
@@ -230,10 +229,12 @@ impl Replica {
         let outside = self.is_outside(&author);
         let Some(slot) = self.slots.get_mut(&author) else { return false };
         let old = (slot.element, slot.lapses, slot.entries);
+        let was_member = slot.member().copied();
         (slot.element, slot.lapses, slot.entries) = (element, lapses, entries);
         if outside {
             return old != (element, lapses, entries);
         }
+        self.members = was_member.iter().chain(slot.member()).fold(self.members, xor);
         self.core.replace(old.0.as_ref(), element.as_ref());
         // Each of these counts what is in the slots, so none can fall below zero.
         self.core_len =
@@ -258,6 +259,8 @@ impl Replica {
 
     /// Sets the cached entries of an author; returns whether they are new.
     pub(super) fn set_cached(&mut self, author: AuthorId, ids: Vec<Hash>) -> bool {
+        self.cached_len =
+            self.cached_len + ids.len() - self.cached.get(&author).map_or(0, Vec::len);
         if ids.is_empty() {
             return self.cached.remove(&author).is_some();
         }
@@ -265,6 +268,10 @@ impl Replica {
         self.cached.insert(author, ids);
         changed
     }
+}
+
+fn xor(sum: Hash, id: &Hash) -> Hash {
+    Hash(core::array::from_fn(|at| sum.0[at] ^ id.0[at]))
 }
 
 pub(super) fn element(

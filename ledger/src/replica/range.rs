@@ -34,8 +34,19 @@ impl Replica {
 
     /// [`Replica::authors_in`], with each position.
     pub fn positioned_in(&self, range: Range) -> impl Iterator<Item = (u64, &AuthorId, &Hash)> {
+        self.reconciled_in(range, false)
+    }
+
+    /// [`Replica::positioned_in`], of members only if `is_village`.
+    pub(crate) fn reconciled_in(
+        &self,
+        range: Range,
+        is_village: bool,
+    ) -> impl Iterator<Item = (u64, &AuthorId, &Hash)> {
         let slots = range.and(&self.scope).into_iter().flat_map(|range| self.slots.range(range));
-        slots.filter_map(|(at, author, slot)| Some((at, author, slot.element.as_ref()?)))
+        slots.filter_map(move |(at, author, slot)| {
+            Some((at, author, if is_village { slot.member() } else { slot.element.as_ref() }?))
+        })
     }
 
     /// The range of which this replica keeps the core.

@@ -1,4 +1,5 @@
 //! Receipt cache: the newest receipts of each certified signer. They are excluded from digests.
+//! An expired receipt may leave a *tombstone*, so that peers cannot bring it back.
 
 use super::{Applied, Change, Key, Replica, Status, put};
 use crate::id::{AuthorId, Hash};
@@ -13,16 +14,42 @@ impl Replica {
         self.receipts.iter().flat_map(|(signer, ids)| ids.iter().map(move |id| (signer, id)))
     }
 
+    /// The signers of the receipts in the cache.
+    pub fn signers(&self) -> impl Iterator<Item = &AuthorId> {
+        self.receipts.iter().filter(|(_, ids)| !ids.is_empty()).map(|(signer, _)| signer)
+    }
+
+    /// One signer's receipts in the cache, oldest first.
+    pub fn receipts_of(&self, signer: &AuthorId) -> impl DoubleEndedIterator<Item = &Hash> {
+        self.receipts.get(signer).into_iter().flatten()
+    }
+
+    /// Refuses these receipts, in sessions too, until bank time passes `until`.
+    pub fn add_tombstones(&mut self, ids: &[Hash], until: u32) {
+        self.tombstones.extend(ids.iter().map(|id| (*id, until)));
+    }
+
+    /// Drops the tombstones that end before `bank_time`.
+    pub fn expire_tombstones(&mut self, bank_time: u32) {
+        self.tombstones.retain(|_, until| *until >= bank_time);
+    }
+
+    /// The ids of the receipts that are refused.
+    pub fn tombstones(&self) -> impl ExactSizeIterator<Item = &Hash> {
+        self.tombstones.keys()
+    }
+
     pub(super) fn apply_receipt(&mut self, receipt: Verified<Signed<Receipt>>) -> Applied {
         let (signer, id) = (receipt.signer, receipt.id());
         if !self.is_certified(&signer) {
             return Applied::only(Status::MissingGrant);
         }
         let held = self.receipts.entry(signer).or_default();
-        if held.contains(&id) {
+        if held.contains(&id) || self.tombstones.contains_key(&id) {
             return Applied::only(Status::Known);
         }
         held.push_back(id);
+        self.cached_len += 1;
         self.changed.insert(signer);
         let mut changes = put(&Item::Receipt((*receipt).clone()));
         if held.len() > CACHE_RECEIPTS_PER_SIGNER_MAX
@@ -30,6 +57,7 @@ impl Replica {
         {
             changes.push(Change::Delete { key: Key::receipt(signer, oldest) });
             self.overflows.receipts += 1;
+            self.cached_len -= 1;
         }
         Applied { changes, ..Applied::only(Status::Cached) }
     }
@@ -39,6 +67,7 @@ impl Replica {
         let held = self.receipts.get_mut(signer)?;
         let at = held.iter().position(|one| one == id)?;
         held.remove(at);
+        self.cached_len -= 1;
         self.changed.insert(*signer);
         Some(Change::Delete { key: Key::receipt(*signer, *id) })
     }

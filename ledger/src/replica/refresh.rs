@@ -9,7 +9,11 @@ use super::{Change, Key, Replica, Shelf};
 use crate::id::{AuthorId, BankNumber};
 use crate::sign::Verifier;
 use crate::trust::Trust;
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
+
+/// Authors that one page refreshes: tens of milliseconds, and at most 6 MB of changes.
+const LAPSES_PER_PAGE: usize = 512;
 
 impl Replica {
     /// Forgets what the bank signed with a key that is no longer certified: displaced by another
@@ -49,17 +53,43 @@ impl Replica {
         changes
     }
 
-    /// Lets lapse what bank time has passed since it was at `before`.
-    pub(super) fn lapse_bank(
-        &mut self,
-        bank: BankNumber,
-        before: u32,
-        shelf: &dyn Shelf,
-    ) -> Vec<Change> {
-        let mut changes = Vec::new();
+    /// Refreshes the authors with a grant that bank time has passed: all, or the first page.
+    pub(super) fn lapse_bank(&mut self, bank: BankNumber, shelf: &dyn Shelf) -> Vec<Change> {
         let bank_time = self.bank_time(bank);
-        for author in self.authors_of(bank, |slot| slot.lapses < bank_time) {
-            let read = self.load_as_before(&author, shelf, &self.trust, before);
+        let due = self.authors_of(bank, |slot| slot.lapses < bank_time);
+        let Some(lapsing) = &mut self.lapsing else { return self.lapse(due, shelf) };
+        lapsing.retain(|author| author.bank != bank);
+        lapsing.extend(due);
+        self.lapse_page(shelf)
+    }
+
+    /// From now on, a bulletin refreshes only one page of the authors whose grants it ends, and the
+    /// caller continues with [`Replica::lapse_page`]. After an outage, a large bank has more changes
+    /// than a store can write atomically.
+    pub fn lapse_in_pages(&mut self) {
+        let times: BTreeMap<BankNumber, u32> =
+            self.bulletins.keys().map(|bank| (*bank, self.bank_time(*bank))).collect();
+        let due = self.slots.iter().filter(|(it, slot)| Some(&slot.lapses) < times.get(&it.bank));
+        self.lapsing = Some(due.map(|(author, _)| *author).collect());
+    }
+
+    /// Whether [`Replica::lapse_page`] has work left.
+    pub fn is_lapsing(&self) -> bool {
+        self.lapsing.as_ref().is_some_and(|due| !due.is_empty())
+    }
+
+    /// Refreshes the next page of authors whose grants have lapsed.
+    pub fn lapse_page(&mut self, shelf: &dyn Shelf) -> Vec<Change> {
+        let Some(due) = &mut self.lapsing else { return Vec::new() };
+        let page = due.split_off(due.len().saturating_sub(LAPSES_PER_PAGE));
+        self.lapse(page, shelf)
+    }
+
+    fn lapse(&mut self, authors: Vec<AuthorId>, shelf: &dyn Shelf) -> Vec<Change> {
+        let mut changes = Vec::new();
+        for author in authors {
+            let read =
+                self.load_as_before(&author, shelf, &self.trust, self.bank_time(author.bank));
             changes.extend(self.refresh_author(author, shelf));
             self.drop_again(&author, read);
         }
@@ -80,11 +110,12 @@ impl Replica {
     }
 
     /// Forgets an author and everything that is held of it.
-    pub(super) fn forget(&mut self, author: AuthorId, shelf: &dyn Shelf) -> Vec<Change> {
+    pub fn forget(&mut self, author: AuthorId, shelf: &dyn Shelf) -> Vec<Change> {
         let keys = self.author(&author, shelf).map(|known| known.keys(author)).unwrap_or_default();
         let mut changes: Vec<Change> = keys.into_iter().map(|key| Change::Delete { key }).collect();
         self.remove(&author);
         let receipts = self.receipts.remove(&author).unwrap_or_default();
+        self.cached_len -= receipts.len();
         changes.extend(
             receipts.into_iter().map(|id| Change::Delete { key: Key::receipt(author, id) }),
         );

@@ -152,6 +152,8 @@ impl Replica {
     fn read(&self, author: &AuthorId, shelf: &dyn Shelf, trust: &Trust, bank_time: u32) -> Author {
         // Receipts are listed apart.
         let items = shelf.items(author).into_iter().filter(|bytes| !Item::is_receipt(bytes));
+        // A grant lapses only when its author is refreshed, which deletes the stored items with it.
+        let bank_time = self.slots.get(author).map_or(bank_time, |it| bank_time.min(it.lapses));
         Author::from_stored(author, self.is_outside(author), items, trust, bank_time)
     }
 }

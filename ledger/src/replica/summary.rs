@@ -89,6 +89,7 @@ impl Replica {
         }
         self.set_cached(author, cached);
         if !receipts.is_empty() {
+            self.cached_len += receipts.len();
             self.receipts.insert(author, receipts.into());
         }
         Ok(())

@@ -2,6 +2,7 @@
 
 use super::have::{self, bank_lacks};
 use super::message::{Banks, Bucket, Estimate, Message, OPEN_FORCE, Stream};
+use super::offer::OUTSIDE_BITS;
 use super::range::{self, Differences};
 use super::streams::StreamOutcome as Heard;
 use super::symbols::{Difference, Element, Symbol, sum};
@@ -306,8 +307,14 @@ impl Session {
                 by_tag.insert(vector.author, (index, vector));
             }
         }
+        // Behind a filter, a peer must name a hidden author's position, or it could have a large
+        // bank's whole core scanned.
+        let searched = match self.filter().filter(|_| range.bits() < OUTSIDE_BITS) {
+            Some(filter) => range.and(&filter.shown),
+            None => Some(range),
+        };
         let mut looks = 0;
-        for (position, id, _) in replica.positioned_in(range) {
+        for (position, id, _) in searched.into_iter().flat_map(|it| replica.positioned_in(it)) {
             looks += 1;
             let Some((index, vector)) = by_tag.remove(&self.keys.author(id)) else { continue };
             let Some(author) = replica.peek(id, shelf) else { continue };

@@ -48,6 +48,10 @@ pub(super) const FLAG_ALERTS: u8 = 2;
 pub(super) const FLAG_GATEWAY: u8 = 4;
 /// The sender shows its peer only what concerns it.
 pub(super) const FLAG_FILTERS: u8 = 8;
+/// The sender would take part in an exchange of village ids.
+pub(super) const FLAG_VILLAGES: u8 = 16;
+/// The sender belongs to a named village.
+pub(super) const FLAG_NAMED: u8 = 32;
 
 /// What is reconciled by symbols.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

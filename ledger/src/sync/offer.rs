@@ -15,7 +15,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 /// Bits of the range in which the other side looks for an author outside this side's scope.
-const OUTSIDE_BITS: u8 = 16;
+pub(super) const OUTSIDE_BITS: u8 = 16;
 
 /// Cached items of one author that go before some of the next: as many as a peer looks at whatever
 /// they are.
@@ -151,7 +151,8 @@ impl Session {
 
     pub(super) fn take_cache(&mut self, offered: &[u64], replica: &Replica) {
         let told: BTreeSet<u64> = offered.iter().copied().collect();
-        let tags = replica.cached().map(|(_, id)| self.keys.wide_tag(&id));
+        let ids = replica.cached().map(|(_, id)| id).chain(replica.tombstones().copied());
+        let tags = ids.map(|id| self.keys.wide_tag(&id));
         let held: BTreeSet<u64> = tags.filter(|tag| told.contains(tag)).collect();
         self.ask_for_cached(offered.iter().filter(|tag| !held.contains(tag)));
     }

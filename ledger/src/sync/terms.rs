@@ -1,6 +1,6 @@
 //! Session terms: scope, filtering, and the negotiation of capabilities.
 
-use super::message::{FLAG_ALERTS, FLAG_FILTERS, FLAG_GATEWAY};
+use super::message::{FLAG_ALERTS, FLAG_FILTERS, FLAG_GATEWAY, FLAG_NAMED, FLAG_VILLAGES, Message};
 use super::{Session, Stage};
 use crate::id::{AuthorId, Hash};
 use crate::replica::Replica;
@@ -24,6 +24,29 @@ pub struct Terms {
     pub has_sent_alerts: bool,
     /// Uses only the protocol of releases without alert sync. For tests of mixed releases.
     pub is_earlier_release: bool,
+    /// What an opening announces about this side's village. None if it takes no part in villages.
+    pub village: Option<VillageHint>,
+    /// Reconciles only members and live alerts, as both sides must within a named village.
+    pub members_only: bool,
+}
+
+/// What an opening reveals about its sender's village.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum VillageHint {
+    /// The sender knows villages, and has none.
+    Unassigned,
+    /// The sender belongs to one.
+    Named,
+}
+
+impl VillageHint {
+    /// Reads the hint in a session's first message. None if the sender gives none.
+    pub fn of(opening: &[u8]) -> Option<Self> {
+        let Ok(Message::OpenMore(flags, _)) = Message::decode(opening) else { return None };
+        let hint = if flags & FLAG_NAMED == 0 { Self::Unassigned } else { Self::Named };
+        (flags & FLAG_ALERTS != 0 && flags & FLAG_VILLAGES != 0).then_some(hint)
+    }
 }
 
 /// Limits the core that a peer sees to one author. The peer may still deliver anybody's items. The
@@ -32,7 +55,7 @@ pub struct Terms {
 #[non_exhaustive]
 pub struct Filter {
     /// The range around the key that the peer has proved.
-    shown: Range,
+    pub(super) shown: Range,
     /// Whether a responder exempts an unscoped peer of an earlier release.
     pub exempts_earlier: bool,
     /// Whether a responder exempts an unscoped peer that has alert sync.
@@ -130,7 +153,12 @@ impl Session {
     pub(super) fn flags(&self) -> u8 {
         let gateway = if self.terms.is_gateway { FLAG_GATEWAY } else { 0 };
         let filters = if self.filter().is_some() { FLAG_FILTERS } else { 0 };
-        if self.terms.is_earlier_release { 0 } else { FLAG_ALERTS | gateway | filters }
+        let village = match self.terms.village.filter(|_| self.initiator) {
+            None => 0,
+            Some(VillageHint::Unassigned) => FLAG_VILLAGES,
+            Some(VillageHint::Named) => FLAG_VILLAGES | FLAG_NAMED,
+        };
+        if self.terms.is_earlier_release { 0 } else { FLAG_ALERTS | gateway | filters | village }
     }
 
     /// The filter, unless the peer is exempt from it.
@@ -159,7 +187,11 @@ impl Session {
         range: Range,
     ) -> impl Iterator<Item = (u64, &'a AuthorId, &'a Hash)> + use<'a> {
         let shown = self.filter().map_or(self.terms.scope, |filter| filter.shown);
-        range.and(&shown).into_iter().flat_map(|range| replica.positioned_in(range))
+        let is_village = self.terms.members_only;
+        range
+            .and(&shown)
+            .into_iter()
+            .flat_map(move |range| replica.reconciled_in(range, is_village))
     }
 
     pub(super) fn is_hidden(&self, position: u64) -> bool {
@@ -170,6 +202,7 @@ impl Session {
         let is_peer_limited = self.peer_scope != Range::ALL || self.filter().is_some();
         match self.peer_has(FLAG_ALERTS) {
             _ if self.terms.is_earlier_release => HeadMode::Evidence,
+            _ if self.terms.members_only => HeadMode::Alerts,
             true if is_peer_limited || self.is_scoped || self.peer_has(FLAG_FILTERS) => {
                 HeadMode::Alerts
             }

@@ -13,12 +13,15 @@ pub(crate) enum Cap {
     CarryBudget,
     CarryWindow,
     Crowd,
+    DeferredItems,
     FollowedAuthors,
     Links,
     ParcelBytes,
     SessionWork,
     StrangerItems,
+    Tombstones,
     UndeliveredPayments,
+    VillageAuthors,
 }
 
 impl Cap {
@@ -31,12 +34,15 @@ impl Cap {
             Cap::CarryBudget => "carry_budget",
             Cap::CarryWindow => "carry_window",
             Cap::Crowd => "crowd",
+            Cap::DeferredItems => "deferred_items",
             Cap::FollowedAuthors => "followed_authors",
             Cap::Links => "links",
             Cap::ParcelBytes => "parcel_bytes",
             Cap::SessionWork => "session_work",
             Cap::StrangerItems => "stranger_items",
+            Cap::Tombstones => "tombstones",
             Cap::UndeliveredPayments => "undelivered_payments",
+            Cap::VillageAuthors => "village_authors",
         }
     }
 }

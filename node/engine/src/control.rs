@@ -5,8 +5,10 @@ use crate::input::LinkId;
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::id::{AuthorId, BankNumber, Signature};
+use hundi_ledger::replica::Key;
 
-/// An instruction for [`crate::Engine::control`]. None is stored: repeat them after a restart.
+/// An instruction for [`crate::Engine::control`]. Unless it says otherwise, none is stored: repeat
+/// them after a restart.
 #[derive(Clone, Debug, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 #[non_exhaustive]
 pub enum Control {
@@ -66,6 +68,26 @@ pub enum Control {
     /// Use only the protocol of releases without alert sync, for tests of mixed releases.
     #[doc(hidden)]
     EarlierRelease,
+    /// Join a village, which bounds the records that this node exchanges by radio.
+    Village {
+        /// The hash of its name. None leaves it.
+        id: Option<[u8; 8]>,
+    },
+    /// Keep a durable list of the new items that the gateway's bank has yet to process
+    /// ([`crate::Engine::unsubmitted_keys`]). Send this before any link comes up.
+    KeepOutbox,
+    /// Report the bank's answers to submitted items.
+    Submitted {
+        /// Items that it need not see again.
+        done: Vec<Key>,
+        /// Items that it asked to see again later.
+        deferred: Vec<Key>,
+    },
+    /// Store how far the bank's records have been published ([`crate::Engine::bank_cursor`]).
+    BankCursor {
+        /// Opaque to the engine. None deletes it.
+        cursor: Option<Vec<u8>>,
+    },
 }
 
 /// Which unscoped peers a gateway sends all records to. Listed peers and other gateways always get

@@ -5,6 +5,7 @@
 //! and `links` (peers). Each component can read the replica but mutates only itself. The engine
 //! routes messages between them.
 
+mod cleanup;
 mod control;
 mod errands;
 mod hear;
@@ -17,15 +18,20 @@ pub use shown::Status;
 use crate::ask;
 use crate::caps::CapCounters;
 use crate::config::Config;
+use crate::error::LoadError;
 use crate::input::{Command, Input, Source};
 use crate::limits::PUBLISH_ITEMS_MAX;
 use crate::links::Links;
 use crate::mesh_state::MeshState;
+use crate::outbox::Outbox;
 use crate::output::{Acceptance, Answer, Output, Outputs, Published};
 use crate::post::Mailbox;
 use crate::relay::Relay;
-use crate::step::{Step, StoreOverlay, View};
+use crate::retention::Retention;
+use crate::step::{Step, StoreOverlay};
 use crate::wallet::{Wallet, WalletUnavailable};
+use alloc::vec::Vec;
+use hundi_ledger::id::{Hash, PublicKey, Signature};
 use hundi_ledger::replica::Shelf;
 use hundi_ledger::sign::Verifier;
 
@@ -36,6 +42,8 @@ pub struct Engine {
     wallet: Option<Wallet>,
     links: Links,
     post: Option<Mailbox>,
+    retention: Retention,
+    outbox: Outbox,
     /// As it was last stored.
     mesh_state: MeshState,
     caps: CapCounters,
@@ -45,15 +53,36 @@ pub struct Engine {
     failed: bool,
 }
 
+/// The stored state of the components other than the relay and the wallet.
+pub(crate) struct Parts {
+    post: Mailbox,
+    mesh_state: MeshState,
+    retention: Retention,
+    outbox: Outbox,
+}
+
+impl Parts {
+    /// Takes their rows out of the stored state.
+    pub(crate) fn take(state: &mut Vec<(Vec<u8>, Vec<u8>)>) -> Result<Self, LoadError> {
+        Ok(Self {
+            post: Mailbox::take(state)?,
+            mesh_state: MeshState::take(state)?,
+            retention: Retention::take(state)?,
+            outbox: Outbox::take(state)?,
+        })
+    }
+}
+
 impl Engine {
     pub(crate) fn assemble(
         config: Config,
-        relay: Relay,
+        mut relay: Relay,
         wallet: Option<Wallet>,
-        post: Mailbox,
-        mesh_state: MeshState,
+        Parts { post, mesh_state, mut retention, outbox }: Parts,
         stored: StoreOverlay,
     ) -> Self {
+        retention.restore_tombstones(relay.replica_mut());
+        relay.replica_mut().lapse_in_pages();
         let own = wallet.as_ref().map(Wallet::author);
         let mut links = Links::new(relay.replica().network(), own, &config);
         links.carrier.usage = mesh_state.usage;
@@ -64,6 +93,8 @@ impl Engine {
             wallet,
             links,
             post,
+            retention,
+            outbox,
             mesh_state,
             caps: CapCounters::default(),
             stored,
@@ -87,8 +118,20 @@ impl Engine {
         items: impl IntoIterator<Item = &'a [u8]>,
         shelf: &dyn Shelf,
     ) {
-        let view = View { network: self.network(), shelf, stored: &self.stored };
-        self.relay.foresee(entropy, items, &view);
+        let signatures = self.upcoming_signatures(items, shelf);
+        if signatures.len() > 1 {
+            self.verifier().verify_ahead(&signatures, entropy);
+        }
+    }
+
+    /// The signatures that [`Engine::foresee`] would verify, for a driver that spreads them over
+    /// threads and passes the result to [`Verifier::accept_ahead`].
+    pub fn upcoming_signatures<'a>(
+        &self,
+        items: impl IntoIterator<Item = &'a [u8]>,
+        shelf: &dyn Shelf,
+    ) -> Vec<(PublicKey, Hash, Signature)> {
+        self.relay.upcoming_signatures(items, &self.view(shelf))
     }
 
     /// Takes one input and says what to do next. `now_ms` is the driver's clock in Unix
@@ -130,6 +173,7 @@ impl Engine {
         let mut step = Step::new(now_ms, entropy, self.network(), shelf, stored, self.last);
         self.relay.begin(&mut step);
         act(self, &mut step);
+        self.evict(&mut step);
         let usage = self.links.carrier.usage;
         self.mesh_state.update(&mut step, MeshState { usage, ..self.mesh_state });
         self.caps.add(step.caps.drain(..));
@@ -152,8 +196,7 @@ impl Engine {
             Input::Message { link, bytes } => self.hear(step, link, &bytes),
             Input::Gossip { handle, bytes } => {
                 let verdict = match self.take(step, &bytes, Source::Gossip) {
-                    // Gossip would bypass the filter.
-                    Published::Taken if !self.links.filters() => Acceptance::Accept,
+                    Published::Taken if self.links.gossips() => Acceptance::Accept,
                     Published::Invalid => Acceptance::Reject,
                     _ => Acceptance::Ignore,
                 };
@@ -173,12 +216,13 @@ impl Engine {
             self.start_session(step, link);
         }
         self.with_wallet(step, Wallet::tick);
+        self.clean_up(step);
     }
 
     /// Says when the next tick is due.
     fn wake(&self, step: &mut Step<'_>) {
         let judges = self.wallet.as_ref().and_then(Wallet::due_ms);
-        let owes = self.relay.owes_summaries().then_some(step.now_ms);
+        let owes = (self.relay.owes_summaries() || self.has_cleanup()).then_some(step.now_ms);
         if let Some(ms) = self.links.due_ms().into_iter().chain(judges).chain(owes).min() {
             step.say(Output::WakeAt { ms });
         }

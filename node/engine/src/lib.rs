@@ -49,12 +49,14 @@ mod mesh_state;
 mod message;
 mod offer;
 mod open;
+mod outbox;
 pub mod output;
 pub mod parcel;
 mod payment;
 mod post;
 mod prove;
 mod relay;
+mod retention;
 mod step;
 pub mod wallet;
 

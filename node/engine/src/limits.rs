@@ -205,6 +205,25 @@ pub(crate) const BACKLOG_PAUSE_MS: (u64, u64) = (2_000, 600_000);
 /// Cards of strangers that a wallet remembers until their payments arrive: one for each link.
 pub(crate) const HEARD_CARDS_MAX: usize = 64;
 
+/// Authors that a node of a named village holds, besides live alerts.
+pub(crate) const VILLAGE_AUTHORS_MAX: usize = VILLAGERS_MAX;
+/// Payers that one session offers to a node of another village.
+pub(crate) const FOREIGN_PAYERS_MAX: usize = 128;
+/// Seconds of bank time for which a node of a named village keeps receipts and guests.
+pub(crate) const VILLAGE_KEPT_S: u32 = 3 * 24 * 3600;
+/// Seconds for which it then refuses a receipt, so that neighbours cannot bring it back.
+pub(crate) const TOMBSTONE_KEPT_S: u32 = 11 * 24 * 3600;
+/// Tombstones held, at 36 bytes each: one and a half times those of a full village.
+pub(crate) const TOMBSTONES_MAX: usize = 1 << 17;
+/// Seconds of bank time for which a gateway keeps receipts. A rebuild needs them while claims run.
+pub(crate) const GATEWAY_RECEIPTS_KEPT_S: u32 = 30 * 24 * 3600;
+/// Seconds for which a link follows an author after it last handed in one of its entries.
+pub(crate) const FOLLOWED_S: u32 = 24 * 3600;
+/// Authors that one call ages or evicts, which bounds its duration and its writes.
+pub(crate) const RETENTION_PAGE_AUTHORS: usize = 128;
+/// Items in a gateway's outbox.
+pub(crate) const OUTBOX_ITEMS_MAX: usize = 262_144;
+
 /// Outputs of one call besides deletions: the items and messages of one sync turn, or what
 /// publishing a full command sends to every link. A crowd adds one for each phone and item that concerns it.
 pub const OUTPUTS_MAX: usize = 4 * (PUBLISH_ITEMS_MAX * LINKS_MAX + ITEMS_PER_TURN_MAX);

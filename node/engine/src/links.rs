@@ -4,6 +4,7 @@
 //! [`PeerMessage`], and the engine tells it which items to forward.
 
 mod access;
+mod boundary;
 mod budget;
 mod carrier;
 mod crowd;
@@ -66,6 +67,8 @@ pub(crate) enum PeerMessage {
     Proved(AuthorId),
     /// That the bank resumed from a backup at this Unix time.
     Restored(u32),
+    /// Its village.
+    Village,
     /// A payer's sealed card, from a box.
     Card { payer: AuthorId, sealed: [u8; SEALED_BYTES] },
 }
@@ -95,6 +98,8 @@ pub(crate) struct Links {
     uses: u64,
     /// The bank whose filtering gateway this node is.
     gateway: Option<(BankNumber, FullSync)>,
+    /// The id of this node's village.
+    village: [u8; 8],
     /// The role of the link that comes up next.
     expected: Option<(LinkId, LinkRole)>,
     neighbours: Neighbours,
@@ -116,6 +121,7 @@ impl Links {
             links: LinkTable::default(),
             uses: 0,
             gateway: None,
+            village: boundary::UNASSIGNED,
             expected: None,
             neighbours: Neighbours::default(),
             undelivered: Undelivered::default(),
@@ -208,6 +214,9 @@ impl Links {
                 Ok(Message::Restored { at }) if mesh && !is_gateway => {
                     return self.hear_restore(id, at).then_some(PeerMessage::Restored(at));
                 }
+                Ok(Message::Village(village)) if self.hear_village(step, replica, id, village) => {
+                    return Some(PeerMessage::Village);
+                }
                 Ok(Message::Card { party: payee, sealed }) if is_page => {
                     return Some(PeerMessage::Posted(MailboxRequest::Card { payee, sealed }));
                 }
@@ -250,7 +259,9 @@ impl Links {
         // The crowd finds a link by the key that it had when it stepped back.
         let Some(mut link) = self.links.remove(&id) else { return true };
         // One link counts as one neighbour, however many keys it proves.
-        if link.proven.replace(author).is_none() && !link.is_box() && self.gateway.is_none() {
+        // A node in a village waits until it knows the peer's.
+        let is_neighbour = !link.is_box() && !self.filters() && !self.has_village();
+        if link.proven.replace(author).is_none() && is_neighbour {
             self.neighbours.met(step.now(), author);
         }
         self.put_in_front(step, replica, id, link);
@@ -282,6 +293,9 @@ impl Links {
             Published::Invalid => self.misbehaved(step, id),
             Published::Taken => {
                 self.uses += 1;
+                if self.is_passive(replica, id) {
+                    return;
+                }
                 if let Some(mut link) = self.links.remove(&id) {
                     link.useful = self.uses;
                     self.put_in_front(step, replica, id, link);

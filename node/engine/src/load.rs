@@ -4,11 +4,11 @@
 //! that are no longer needed. `open.rs` has the normal, faster start-up.
 
 use crate::config::Config;
-use crate::engine::Engine;
+use crate::engine::{Engine, Parts};
 use crate::error::LoadError;
-use crate::mesh_state::MeshState;
+
 use crate::open::new_replica;
-use crate::post::Mailbox;
+
 use crate::relay::{Faults, Relay, author_of, is_mark, is_summary};
 use crate::step::StoreOverlay;
 use crate::wallet::{Keys, Wallet};
@@ -45,8 +45,7 @@ impl Engine {
         let (summaries, mut state): (Vec<_>, Vec<_>) =
             state.into_iter().partition(|(key, _)| is_mark(key) || is_summary(key));
         let faults = Faults::take(&mut state)?;
-        let post = Mailbox::take(&mut state)?;
-        let mesh_state = MeshState::take(&mut state)?;
+        let parts = Parts::take(&mut state)?;
         let mut wallet = Wallet::load(id, keys, state)?;
         let author = wallet.as_ref().map(Wallet::author);
         let mut replica = new_replica(&config, network, author);
@@ -88,7 +87,7 @@ impl Engine {
         let stale = summaries.into_iter().map(|(key, _)| key).filter(|key| !holds(key)).collect();
         let mut relay = Relay::new(replica, faults, false, config.intake);
         relay.let_go(superfluous, stale);
-        Ok(Engine::assemble(config, relay, wallet, post, mesh_state, stored))
+        Ok(Engine::assemble(config, relay, wallet, parts, stored))
     }
 }
 

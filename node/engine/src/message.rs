@@ -2,7 +2,8 @@
 //! for sync sessions.
 //!
 //! Mailbox messages and courier parcels pass only between a web wallet and a box, so older releases
-//! never receive them. Tags 23 to 26 go only to a peer that has announced alert sync.
+//! never receive them. Tags 23 to 26 go only to a peer that has announced alert sync, and tag 27
+//! only to one that has announced villages.
 
 use crate::limits::{MESSAGE_BYTES_MAX, WATCHED_PER_MESSAGE_MAX};
 use alloc::vec::Vec;
@@ -25,6 +26,7 @@ const TAG_WATCH: u8 = 23;
 const TAG_GATEWAY_PROOF: u8 = 24;
 const TAG_CARD: u8 = 25;
 const TAG_RESTORED: u8 = 26;
+const TAG_VILLAGE: u8 = 27;
 
 /// The tag of a session's opening message.
 pub(crate) const TAG_SYNC_OPEN: u8 = 1;
@@ -104,6 +106,8 @@ pub(crate) enum Message {
     Restored {
         at: u32,
     },
+    /// The id of the sender's village; zeros if it has none.
+    Village([u8; 8]),
 }
 
 impl Message {
@@ -129,6 +133,7 @@ impl Message {
                 Message::Card { party, sealed }
             }
             TAG_RESTORED => Message::Restored { at: codec::decode(rest, MESSAGE_BYTES_MAX)? },
+            TAG_VILLAGE => Message::Village(codec::decode(rest, MESSAGE_BYTES_MAX)?),
             other => return Err(DecodeError::Tag(other)),
         })
     }
@@ -146,6 +151,7 @@ impl Message {
             Message::GatewayProof(proof) => (TAG_GATEWAY_PROOF, codec::encode(proof)),
             Message::Card { party, sealed } => (TAG_CARD, codec::encode(&(party, sealed))),
             Message::Restored { at } => (TAG_RESTORED, codec::encode(at)),
+            Message::Village(id) => (TAG_VILLAGE, codec::encode(id)),
         };
         let mut bytes = alloc::vec![tag];
         bytes.extend_from_slice(&rest);

@@ -6,10 +6,9 @@
 //! and a marker records when they are complete.
 
 use crate::config::Config;
-use crate::engine::Engine;
+use crate::engine::{Engine, Parts};
 use crate::error::LoadError;
-use crate::mesh_state::MeshState;
-use crate::post::Mailbox;
+
 use crate::relay::{Faults, Relay, author_of, is_mark, is_summary, marks};
 use crate::step::StoreOverlay;
 use crate::wallet::{Keys, Wallet};
@@ -88,8 +87,7 @@ impl EngineLoader {
         shelf: &dyn Shelf,
     ) -> Result<Engine, LoadError> {
         let faults = Faults::take(&mut self.state)?;
-        let post = Mailbox::take(&mut self.state)?;
-        let mesh_state = MeshState::take(&mut self.state)?;
+        let parts = Parts::take(&mut self.state)?;
         let mut replica = self.replica;
         let mut wallet = Wallet::load(replica.network(), keys, self.state)?;
         let (mut stored, mut superfluous) = (StoreOverlay::default(), Vec::new());
@@ -103,7 +101,7 @@ impl EngineLoader {
         }
         let mut relay = Relay::new(replica, faults, true, config.intake);
         relay.let_go(superfluous, Vec::new());
-        Ok(Engine::assemble(config, relay, wallet, post, mesh_state, stored))
+        Ok(Engine::assemble(config, relay, wallet, parts, stored))
     }
 }
 

@@ -18,11 +18,11 @@ use crate::message::{Message, PaymentAck, Reply};
 use crate::offer;
 use crate::output::Payload;
 use crate::step::Step;
-use alloc::collections::BTreeMap;
+
 use alloc::vec::Vec;
-use borsh::{BorshDeserialize, BorshSerialize};
+
 use cards::SealedCards;
-use hundi_ledger::codec::{self, List};
+use hundi_ledger::codec::List;
 use hundi_ledger::id::{AuthorId, Hash};
 use hundi_ledger::record::Verified;
 use hundi_ledger::record::checkpoint::Outcome;
@@ -47,20 +47,6 @@ pub(crate) struct Mailbox {
     villagers: RecentUsers,
 }
 
-/// Takes the rows with that prefix out of the stored state.
-fn take_rows<K: Ord, V>(
-    state: &mut Vec<(Vec<u8>, Vec<u8>)>,
-    prefix: &[u8],
-) -> Result<BTreeMap<K, V>, LoadError>
-where
-    (K, V): BorshSerialize + BorshDeserialize,
-{
-    let stored = state.extract_if(.., |(key, _)| key.starts_with(prefix));
-    stored
-        .map(|(key, row)| codec::decode(&row, row.len()).map_err(|_| LoadError::State(key)))
-        .collect()
-}
-
 impl Mailbox {
     /// Takes what a box has kept out of the stored state.
     pub(crate) fn take(state: &mut Vec<(Vec<u8>, Vec<u8>)>) -> Result<Self, LoadError> {
@@ -73,6 +59,11 @@ impl Mailbox {
 
     pub(crate) fn villagers(&self) -> impl Iterator<Item = AuthorId> + Clone {
         self.villagers.iter()
+    }
+
+    /// The recent users, and the payers of the letters.
+    pub(crate) fn authors(&self) -> impl Iterator<Item = AuthorId> {
+        self.villagers().chain(self.letters.iter().map(|(address, _)| address.payer))
     }
 
     /// Passes a payer's sealed card to the payee, and keeps it while a payment waits for that payee.

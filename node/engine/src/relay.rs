@@ -86,7 +86,7 @@ impl Relay {
             step.delete_item(key);
         }
         for key in core::mem::take(&mut self.stale) {
-            step.write_summary(key, None);
+            step.write_row(key, None);
         }
     }
 
@@ -98,6 +98,10 @@ impl Relay {
     /// What is held, for questions.
     pub(crate) fn replica(&self) -> &Replica {
         &self.replica
+    }
+
+    pub(crate) fn replica_mut(&mut self) -> &mut Replica {
+        &mut self.replica
     }
 
     pub(crate) fn verifier(&mut self) -> &mut Verifier {

@@ -4,11 +4,12 @@
 //! previous persist if nothing was written, so the engine never reveals state that is not durable.
 
 use crate::caps::Cap;
+use crate::error::LoadError;
 use crate::input::LinkId;
 use crate::output::{Answer, Event, Output, Payload, Write};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
-use borsh::BorshSerialize;
+use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::codec;
 use hundi_ledger::id::{AuthorId, Hash, NetworkId};
 use hundi_ledger::record::item::{Item, Subject};
@@ -86,6 +87,20 @@ impl Shelf for View<'_> {
         items.extend(pending.filter_map(|(_, (_, bytes))| bytes.clone()));
         items
     }
+}
+
+/// Takes the rows with that prefix out of the stored state.
+pub(crate) fn take_rows<K: Ord, V>(
+    state: &mut Vec<(Vec<u8>, Vec<u8>)>,
+    prefix: &[u8],
+) -> Result<BTreeMap<K, V>, LoadError>
+where
+    (K, V): BorshSerialize + BorshDeserialize,
+{
+    let stored = state.extract_if(.., |(key, _)| key.starts_with(prefix));
+    stored
+        .map(|(key, row)| codec::decode(&row, row.len()).map_err(|_| LoadError::State(key)))
+        .collect()
 }
 
 pub(crate) struct Step<'a> {
@@ -169,8 +184,8 @@ impl<'a> Step<'a> {
         self.writes.push(Write::State { key, bytes });
     }
 
-    /// Stores the summary of an author, or forgets it: once in a call for each.
-    pub(crate) fn write_summary(&mut self, key: Vec<u8>, bytes: Option<Vec<u8>>) {
+    /// Stores or deletes a row that is already encoded, once in a call.
+    pub(crate) fn write_row(&mut self, key: Vec<u8>, bytes: Option<Vec<u8>>) {
         self.writes.push(match bytes {
             Some(bytes) => Write::State { key, bytes },
             None => Write::DeleteState { key },

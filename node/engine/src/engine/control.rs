@@ -28,7 +28,10 @@ impl Engine {
     fn obey(&mut self, step: &mut Step<'_>, control: Control) {
         let replica = self.relay.replica();
         match control {
-            Control::Filter { bank, full_sync } => self.links.filter(bank, full_sync),
+            Control::Filter { bank, full_sync } => {
+                self.links.filter(bank, full_sync);
+                self.update_retention(step);
+            }
             Control::Role { link, role } => self.links.set_role(step, replica, link, role),
             Control::Budget { bytes_per_day } => self.links.carrier.set_budget(bytes_per_day),
             Control::Charge { bytes } => self.links.carrier.charge(step.now(), bytes),
@@ -41,7 +44,49 @@ impl Engine {
                 authors.into_iter().for_each(|author| self.relay.forget_names(step, author));
             }
             Control::EarlierRelease => self.links.is_earlier_release = true,
+            Control::Village { id } => {
+                self.links.set_village(step, id);
+                self.update_retention(step);
+            }
+            Control::KeepOutbox => self.outbox.is_enabled = true,
+            Control::Submitted { done, deferred } => {
+                done.iter().for_each(|key| self.outbox.remove(step, key));
+                deferred.into_iter().for_each(|key| self.outbox.add(step, key));
+            }
+            Control::BankCursor { cursor } => self.outbox.set_cursor(step, cursor),
         }
+    }
+
+    /// The stored items that a gateway's bank may not have processed: all undecided entries, and the
+    /// outbox. `shelf` as in [`Engine::handle`].
+    pub fn unsubmitted_keys(&self, shelf: &dyn Shelf) -> Vec<Key> {
+        let cached = self.replica().cached().map(|(key, _)| key);
+        let mut keys = self.undecided_keys(shelf);
+        keys.extend(
+            cached.take_while(|key| matches!(key, Key::Entry(..))).chain(self.outbox.keys()),
+        );
+        keys
+    }
+
+    /// The value of the last [`Control::BankCursor`], which survives a restart.
+    pub fn bank_cursor(&self) -> Option<&[u8]> {
+        self.outbox.cursor()
+    }
+
+    /// Whether this node forwards gossip. If not, its driver passes gossiped items on as messages of
+    /// their links, except those of a link that [`Engine::is_foreign`].
+    pub fn gossips(&self) -> bool {
+        self.links.gossips()
+    }
+
+    /// Whether a link's peer has announced another village.
+    pub fn is_foreign(&self, link: LinkId) -> bool {
+        self.links.is_foreign(link)
+    }
+
+    /// The digest that this node shares with the neighbours that have nothing new for it.
+    pub fn advertised_digest(&self) -> Hash {
+        if self.links.has_village() { self.replica().village_digest() } else { self.digest() }
     }
 
     /// The links with other gateways that await [`Control::ProveGateway`], and the hash to sign for

@@ -4,6 +4,7 @@
 use super::Engine;
 use super::take::OfferContext;
 use crate::input::{LinkId, LinkKind, Source};
+use crate::limits::VILLAGE_AUTHORS_MAX;
 use crate::links::{Link, PeerMessage};
 use crate::mesh_state::MeshState;
 use crate::message::Message;
@@ -12,7 +13,7 @@ use crate::post::Mailbox;
 use crate::step::Step;
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
-use hundi_ledger::id::AuthorId;
+use hundi_ledger::id::{AuthorId, Serial};
 use hundi_ledger::offer::Offer;
 use hundi_ledger::record::item::Item;
 use hundi_ledger::replica::Key;
@@ -28,9 +29,6 @@ impl Engine {
         initiator: bool,
         kind: LinkKind,
     ) {
-        // A gateway pushes on each link through its filter, and never gossips.
-        let is_gossip = kind == LinkKind::Gossip;
-        let kind = if is_gossip && self.links.filters() { LinkKind::Mesh } else { kind };
         let link = Link::new(step.now_ms, handshake_hash, initiator, kind);
         if !self.links.up(step, self.relay.replica(), id, link) || kind == LinkKind::Payment {
             return;
@@ -87,6 +85,13 @@ impl Engine {
                 self.offer_settled(step, id, author);
                 self.watch_neighbours(step);
             }
+            Some(PeerMessage::Village) => {
+                // No session certifies a guest, or a peer of another village.
+                if let Some(own) = self.own_author().filter(|_| self.config.prove_links) {
+                    step.send(id, Payload::Item(Key::Grant(own, Serial::ENROLMENT)));
+                }
+                self.start_session(step, id);
+            }
             Some(PeerMessage::Restored(at)) if at != self.mesh_state.resubmitted_for => {
                 self.links.answer_soon(step.now_ms, id);
             }
@@ -107,7 +112,7 @@ impl Engine {
         self.choose_offers(step, id);
     }
 
-    /// Tells a session with a gateway what to hand in, as soon as it is known to be one.
+    /// Tells a session with a gateway or another village what to offer, as soon as it is known to be one.
     fn choose_offers(&mut self, step: &mut Step<'_>, id: LinkId) {
         if self.links.awaits_choice(id) {
             self.links.choose(step, self.relay.replica(), id, &self.own_keys());
@@ -148,9 +153,9 @@ impl Engine {
         }
         let compared = self.links.session_done(step, replica, id, in_sync);
         let peer = self.links.proven_peer(replica, id);
-        if let (Some(compared), Some(peer)) = (compared, peer) {
+        if let Some(peer) = peer.filter(|_| !compared.is_empty()) {
             self.with_wallet(step, |wallet, step, replica| {
-                wallet.all_carried(step, replica, peer, compared);
+                wallet.all_carried(step, replica, peer, &compared);
             });
         }
         if self.links.is_scoped_to_self(id) {
@@ -161,7 +166,11 @@ impl Engine {
         }
         if !was_met {
             self.village_meets(step, id);
+            if self.links.has_village() {
+                self.watch_neighbours(step);
+            }
         }
+        self.plan_evictions(step, VILLAGE_AUTHORS_MAX);
         let is_gateway = self.links.is_gateway(id);
         self.with_wallet(step, |wallet, step, replica| wallet.renew(step, replica, is_gateway));
     }
@@ -186,6 +195,7 @@ impl Engine {
     fn take_from(&mut self, step: &mut Step<'_>, id: LinkId, item: &[u8]) {
         self.links.charge_download(step.now(), id, item);
         let published = self.take(step, item, Source::Link(id));
+        self.links.answer_guest_entry(step, self.relay.replica(), id, item);
         self.links.judge(step, self.relay.replica(), id, published);
     }
 

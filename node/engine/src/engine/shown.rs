@@ -1,6 +1,7 @@
 //! Read-only queries of device state. `shelf` has the same meaning as in [`Engine::handle`].
 
 use super::Engine;
+use crate::input::LinkId;
 use crate::links::Peer;
 use crate::post::Mailbox;
 use crate::step::View;
@@ -140,6 +141,11 @@ impl Engine {
     /// The peers, by link.
     pub fn peers(&self) -> Vec<Peer> {
         self.links.peers(self.replica())
+    }
+
+    /// The peer of one link, if it is up.
+    pub fn peer(&self, link: LinkId) -> Option<Peer> {
+        self.links.peer(self.replica(), link)
     }
 
     /// Whether a payment request of this device waits for a payment at `now` (Unix seconds): not

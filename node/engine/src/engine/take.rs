@@ -196,26 +196,25 @@ impl Engine {
     ) -> (Status, bool) {
         let proof_arrived = matches!(item, VerifiedItem::Proof(_));
         let applied = self.relay.apply(item, step);
-        let mut fresh = Vec::new();
-        for change in applied.changes {
-            match &change {
-                Change::Put { key, .. } => fresh.push(*key),
-                Change::Delete { key } => {
-                    if self.wallet.as_ref().is_some_and(|wallet| wallet.keeps(key)) {
-                        step.stored.set_aside(*key);
-                        continue;
-                    }
-                }
-            }
-            step.change(change);
+        if let [
+            Change::Put { key: Key::Receipt(..), .. },
+            Change::Delete { key: Key::Receipt(_, id) },
+        ] = &applied.changes[..]
+        {
+            // Neighbours still hold the receipt that made room, and would bring it back.
+            self.retention.add_tombstones(step, self.relay.replica_mut(), &[*id]);
         }
+        let fresh = self.store(step, applied.changes);
         for key in fresh {
-            if let Key::Grant(author, _) | Key::Checkpoint(author) = &key {
-                self.links.push_again(author);
+            match &key {
+                Key::Grant(author, _) | Key::Checkpoint(author) => self.links.push_again(author),
+                Key::Bulletin(_) => self.retention.schedule(step, self.relay.replica_mut()),
+                _ => {}
             }
             // What this very item made the replica drop again is not worth telling.
             if step.has_put(&key) {
                 step.event(Event::ItemNew { key });
+                self.outbox.note_new(step, key, source);
                 // A proof made here has come from nobody: gossip carries the entry that arrived,
                 // and whoever sent that need not have the one that it contradicts.
                 let made_here = matches!(key, Key::Proof(_)) && !proof_arrived;
@@ -229,6 +228,27 @@ impl Engine {
             self.relay.note_fault(step, fault);
         }
         (applied.status, applied.status.is_new() || applied.proven.is_some())
+    }
+
+    /// Writes the replica's changes, except deletions of what the wallet keeps. Returns the new keys.
+    pub(super) fn store(&self, step: &mut Step<'_>, changes: Vec<Change>) -> Vec<Key> {
+        let mut fresh = Vec::new();
+        for change in changes {
+            match &change {
+                Change::Put { key, .. } => fresh.push(*key),
+                Change::Delete { key } if self.wallet_keeps(key) => {
+                    step.stored.set_aside(*key);
+                    continue;
+                }
+                Change::Delete { .. } => {}
+            }
+            step.change(change);
+        }
+        fresh
+    }
+
+    pub(super) fn wallet_keeps(&self, key: &Key) -> bool {
+        self.wallet.as_ref().is_some_and(|wallet| wallet.keeps(key))
     }
 
     pub(super) fn forward(&mut self, step: &mut Step<'_>, key: Key, source: Source) {

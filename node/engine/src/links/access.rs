@@ -1,7 +1,7 @@
 //! Read control at a gateway: which records each peer may receive.
 //!
 //! Anybody gets certificates, bulletins, live alerts and the records of the key that it proved. A
-//! peer *follows* further authors while its link lasts: one whose entry it has handed in, or, if it
+//! peer *follows* further authors: for a day, one whose entry it has handed in, or, if it
 //! is a customer or a village box, one whose key it names. A scope is only the peer's claim, so
 //! every outgoing item is checked here.
 
@@ -10,7 +10,8 @@ use crate::caps::Cap;
 use crate::control::{FullSync, LinkRole, MeshStatus};
 use crate::input::LinkId;
 use crate::limits::{
-    ENROLMENT_ENTRY_AGE_S, FOLLOWED_MAX, FOLLOWED_PER_LINK_MAX, FOLLOWED_PER_LINK_MIN, WATCHED_MAX,
+    ENROLMENT_ENTRY_AGE_S, FOLLOWED_MAX, FOLLOWED_PER_LINK_MAX, FOLLOWED_PER_LINK_MIN, FOLLOWED_S,
+    WATCHED_MAX,
 };
 use crate::message::Watched;
 use crate::output::Payload;
@@ -142,8 +143,23 @@ impl Links {
             return Err(());
         }
         link.follows.insert(author, before.map_or(follow, |before| before.max(follow)));
+        if follow == Follow::Grants {
+            link.handed_in.remove(&author);
+        } else if before.is_none() || link.handed_in.contains_key(&author) {
+            link.handed_in.insert(author, step.now());
+        }
         self.links.followers.insert((author, id));
         Ok(before)
+    }
+
+    /// Stops following the authors that a link has not handed in for a day. Otherwise a box that
+    /// stays connected would keep every visitor in its village.
+    pub(super) fn expire_follows(&mut self, now: u32, id: LinkId) {
+        let Some(link) = self.links.get_mut(&id) else { return };
+        let expired = link.handed_in.extract_if(.., |_, at| at.abs_diff(now) > FOLLOWED_S);
+        let expired: Vec<AuthorId> = expired.map(|(author, _)| author).collect();
+        expired.iter().for_each(|author| _ = link.follows.remove(author));
+        expired.into_iter().for_each(|author| _ = self.links.followers.remove(&(author, id)));
     }
 
     /// Answers a peer that has handed in a genuine entry with its author's newer grants and, once
@@ -211,8 +227,10 @@ impl Links {
     }
 
     pub(crate) fn count_peers(&self, replica: &Replica, status: &mut MeshStatus) {
-        for (id, link) in self.links.all().filter(|(_, link)| self.filters() && !link.is_trusted())
-        {
+        let is_ordinary =
+            |link: &Link| link.peer.is_some_and(|peer| peer.is_scoped) && link.watches.is_empty();
+        let counts = |link: &Link| self.filters() && !link.is_trusted() && !is_ordinary(link);
+        for (id, link) in self.links.all().filter(|(_, link)| counts(link)) {
             match self.is_filtered(replica, *id) {
                 true => status.earlier_peers_filtered += usize::from(link.is_earlier_full_node()),
                 false => status.full_sync_peers += 1,

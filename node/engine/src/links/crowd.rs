@@ -2,7 +2,8 @@
 //!
 //! The phones that most recently connected or delivered new items are in the *front* set and are
 //! served like any link. The rest (the *crowd*) stay connected and continue their sessions, but are
-//! pushed only items that concern them. Their bank notifies them of incoming payments. The cost of
+//! pushed only items that concern them. Their bank notifies them of incoming payments. A phone that
+//! syncs only its own records needs nothing else, and joins the crowd after its first session. The cost of
 //! a payment is therefore independent of the number of phones.
 
 use super::{Link, Links};
@@ -83,6 +84,11 @@ impl LinkTable {
         }
     }
 
+    /// The links in front, then the newest `count` of the crowd.
+    pub(super) fn recent(&self, count: usize) -> impl Iterator<Item = &LinkId> {
+        self.front.keys().chain(self.crowd.keys().rev().take(count))
+    }
+
     fn of(&self, author: AuthorId) -> impl Iterator<Item = LinkId> {
         links_of(&self.keys, author)
     }
@@ -100,7 +106,30 @@ impl Links {
     pub(super) fn step_back(&mut self, step: &mut Step<'_>, replica: &Replica) -> bool {
         let phones = self.links.front.iter().filter(|(_, link)| link.kind == LinkKind::Bank);
         let last = phones.min_by_key(|(_, link)| link.useful).map(|(id, _)| *id);
-        let Some(id) = last.filter(|_| self.crowd_max > 0) else { return false };
+        last.is_some_and(|id| self.crowd_max > 0 && self.join_crowd(step, replica, id))
+    }
+
+    /// Whether a link is with a customer's phone that syncs only its own records.
+    pub(super) fn is_passive(&self, replica: &Replica, id: LinkId) -> bool {
+        let is_scoped = |link: &Link| {
+            link.kind == LinkKind::Bank && link.peer.is_some_and(|peer| peer.is_scoped)
+        };
+        self.links.get(&id).is_some_and(is_scoped)
+            && self.is_filtered(replica, id)
+            && self.honest_peer(replica, id).is_some()
+    }
+
+    /// Moves such a link to the crowd, while that has room.
+    pub(super) fn demote_if_passive(&mut self, step: &mut Step<'_>, replica: &Replica, id: LinkId) {
+        if self.links.front.contains_key(&id)
+            && self.links.crowd.len() < self.crowd_max
+            && self.is_passive(replica, id)
+        {
+            self.join_crowd(step, replica, id);
+        }
+    }
+
+    fn join_crowd(&mut self, step: &mut Step<'_>, replica: &Replica, id: LinkId) -> bool {
         let is_stranger = self.honest_peer(replica, id).is_none();
         let served = &mut self.links;
         let Some(mut link) = served.front.remove(&id) else { return false };

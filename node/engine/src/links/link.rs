@@ -1,6 +1,7 @@
 //! State of one open link.
 
 use super::access::Follow;
+use super::boundary::PeerVillage;
 use super::budget::{ComparisonBudget, Misbehaviour, UncertifiedPeerBudget};
 use super::news::NotificationProgress;
 use super::uplink::Carrying;
@@ -49,6 +50,9 @@ pub(crate) struct Link {
     pub(super) needs_whole_core: bool,
     pub(super) carrying: Carrying,
     pub(super) follows: BTreeMap<AuthorId, Follow>,
+    /// Of those, the authors that are followed only because an entry was handed in, with its time.
+    pub(super) handed_in: BTreeMap<AuthorId, u32>,
+    pub(super) village: PeerVillage,
     /// Grant requests that wait until the peer is authorised.
     pub(super) watches: Vec<Watched>,
     /// Whether this gateway has proved its settle key here.
@@ -95,6 +99,8 @@ impl Link {
             needs_whole_core: false,
             carrying: Carrying::default(),
             follows: BTreeMap::new(),
+            handed_in: BTreeMap::new(),
+            village: PeerVillage::default(),
             watches: Vec::new(),
             is_gateway_proved: false,
             restored_at: None,

@@ -26,14 +26,26 @@ pub struct Peer {
 impl Links {
     /// The peers, by link; a crowd behind the others.
     pub(crate) fn peers(&self, replica: &Replica) -> Vec<Peer> {
-        let peer = |(id, link): (&LinkId, &Link)| Peer {
-            link: *id,
+        self.links.all().map(|(id, link)| self.describe(replica, *id, link)).collect()
+    }
+
+    pub(crate) fn peer(&self, replica: &Replica, id: LinkId) -> Option<Peer> {
+        Some(self.describe(replica, id, self.links.get(&id)?))
+    }
+
+    /// The keys that the peers have proved.
+    pub(crate) fn proven_keys(&self) -> impl Iterator<Item = AuthorId> {
+        self.links.all().filter_map(|(_, link)| link.proven)
+    }
+
+    fn describe(&self, replica: &Replica, id: LinkId, link: &Link) -> Peer {
+        Peer {
+            link: id,
             initiator: link.initiator,
-            author: self.proven_peer(replica, *id),
+            author: link.proven.filter(|author| replica.is_certified(author)),
             in_sync: link.in_sync,
             syncing: link.session.is_some(),
             told: link.telling.answered,
-        };
-        self.links.all().map(peer).collect()
+        }
     }
 }

@@ -1,5 +1,6 @@
 //! Unsolicited pushes of new items, and of this device's own items that sync sessions do not carry.
 
+use super::boundary::Relation;
 use super::{Link, Links};
 use crate::caps::Cap;
 use crate::input::{LinkId, LinkKind, Source};
@@ -21,8 +22,7 @@ impl Links {
         is_own: bool,
         source: Source,
     ) {
-        if source != Source::Gossip
-            && self.links.front.values().any(|link| link.kind == LinkKind::Gossip)
+        if source != Source::Gossip && self.links.front.values().any(|link| self.is_gossiped(link))
         {
             step.say(Output::Publish { after: 0, key });
         }
@@ -30,8 +30,11 @@ impl Links {
             return;
         }
         // What the pages at a box get, its post office says.
-        let hears =
-            |link: &Link| matches!(link.kind, LinkKind::Mesh | LinkKind::Bank) || link.is_box();
+        let hears = |link: &Link| match link.kind {
+            LinkKind::Payment => false,
+            LinkKind::Post => link.is_box(),
+            _ => !self.is_gossiped(link) && self.may_cross(replica, link, &key, is_own),
+        };
         let targets = self.links.front.iter().filter(|(_, link)| hears(link)).map(|(id, _)| *id);
         let targets =
             targets.chain(self.links.concerned(&key)).filter(|id| source.link() != Some(*id));
@@ -40,9 +43,12 @@ impl Links {
         let targets = targets.filter(|id| is_news || !self.is_scoped_to_self(*id));
         let grant = alert_grant(replica, &key);
         for id in targets.collect::<Vec<LinkId>>() {
-            let is_scoped = |link: &Link| link.peer.is_some_and(|peer| peer.is_scoped);
+            let is_partial = |link: &Link| {
+                link.peer.is_some_and(|peer| peer.is_scoped)
+                    || matches!(self.relation(link), Relation::Unknown | Relation::Foreign)
+            };
             if let Some(grant) = grant
-                && (self.is_filtered(replica, id) || self.links.get(&id).is_some_and(is_scoped))
+                && (self.is_filtered(replica, id) || self.links.get(&id).is_some_and(is_partial))
             {
                 self.send_item(step, replica, id, grant, is_own);
             }
@@ -82,6 +88,9 @@ impl Links {
                 session.not_sent(&key);
             }
             return;
+        }
+        if let Key::Receipt(signer, _) = key {
+            self.introduce_signer(step, replica, id, signer);
         }
         step.send(id, Payload::Item(key));
     }

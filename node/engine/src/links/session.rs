@@ -47,8 +47,11 @@ impl Links {
             false => STRANGER_SCANS_PER_MINUTE,
         };
         let (terms, is_filtered) = (self.terms(replica, id), self.is_filtered(replica, id));
-        let is_carrying = self.is_scoped_to_self(id);
-        let (core, value) = (replica.core_len() as u64, value(replica));
+        let is_carrying = self.is_scoped_to_self(id) || self.is_foreign(id);
+        let is_gossiped = self.links.get(&id).is_some_and(|link| self.is_gossiped(link));
+        // A filtered peer compares the alerts, and none of the core but its own records.
+        let core = if is_filtered { replica.alerts_len() } else { replica.core_len() };
+        let (core, value) = (core as u64, value(replica));
         let is_in_front = self.links.front.contains_key(&id);
         let Some(link) = self.links.get_mut(&id) else { return Vec::new() };
         link.end_session();
@@ -86,7 +89,7 @@ impl Links {
             // What gossip brings, the peer of such a link has as well.
             differs: match link.in_sync {
                 None => false,
-                Some(true) => link.kind != LinkKind::Gossip && link.synced_value != Some(value),
+                Some(true) => !is_gossiped && link.synced_value != Some(value),
                 Some(false) => true,
             },
             looks_max,
@@ -113,6 +116,7 @@ impl Links {
         if link.is_uplink() && !link.needs_whole_core {
             terms.scope = replica.range_of(self.own.as_ref());
         }
+        self.apply_boundary(replica, link, &mut terms);
         terms.filter = self.session_filter(replica, id);
         terms.is_gateway = self.filters();
         // Two unscoped devices need to tell each other nothing, once that is known.
@@ -139,6 +143,9 @@ impl Links {
             // Sessions are opened from one side only; the newer one replaces what runs.
             if self.links.get(&id)?.initiator {
                 self.misbehaved(step, id);
+                return None;
+            }
+            if self.defers_opening(step, id, bytes) {
                 return None;
             }
             self.open_session(step, replica, id, false);
@@ -192,8 +199,9 @@ impl Links {
         replica: &Replica,
         id: LinkId,
         in_sync: bool,
-    ) -> Option<Range> {
-        let link = self.links.get_mut(&id)?;
+    ) -> Vec<Range> {
+        let mut same = self.finish_crossing(step.now(), replica, id);
+        let Some(link) = self.links.get_mut(&id) else { return same };
         let compared = link.session.as_ref().and_then(|session| session.whole(replica));
         let is_partial = compared != Some(Range::ALL);
         if is_partial && link.session.as_ref().is_some_and(Session::has_missed_alerts) {
@@ -214,7 +222,10 @@ impl Links {
         self.answer_watches(step, replica, id);
         self.deliver_queued(step, replica, id);
         self.announce_restore(step, replica, id);
-        compared.filter(|_| in_sync)
+        self.expire_follows(step.now(), id);
+        self.demote_if_passive(step, replica, id);
+        same.extend(compared);
+        if in_sync { same } else { Vec::new() }
     }
 
     /// When the next session on a link is due: the interval, doubled while nothing happens, within

@@ -2,6 +2,7 @@
 //! Beyond those, the device submits undecided entries, and asks for its neighbours' grants. The
 //! gateway's answers then spread by radio.
 
+use super::boundary::UNASSIGNED;
 use super::carrier::payers;
 use super::{Link, Links};
 use crate::caps::Cap;
@@ -83,11 +84,12 @@ impl Links {
         (link.session.is_none() && link.in_sync.is_some()).then_some(link.heard_ms)
     }
 
-    /// Whether a link has a session with a gateway whose offers are not chosen yet.
+    /// Whether a link has a session with a gateway or another village whose offers are not chosen yet.
     pub(crate) fn awaits_choice(&self, id: LinkId) -> bool {
         let Some(link) = self.links.get(&id).filter(|_| !self.filters()) else { return false };
         link.session.as_ref().is_some_and(|session| {
-            link.carrying.chosen.is_none() && (session.is_filtered() || link.is_scoped_to_self())
+            link.carrying.chosen.is_none()
+                && (session.is_filtered() || link.is_scoped_to_self() || self.is_foreign(id))
         })
     }
 
@@ -99,6 +101,9 @@ impl Links {
         id: LinkId,
         own: &BTreeSet<Key>,
     ) {
+        if self.is_foreign(id) {
+            return self.choose_for_foreign(replica, id, own);
+        }
         let Some(link) = self.links.front.get_mut(&id) else { return };
         let (is_uplink, carrier) = (link.is_uplink(), &mut self.carrier);
         let undecided: Vec<_> =
@@ -191,7 +196,7 @@ impl Links {
     }
 
     /// Asks the connected gateways for the grants of `villagers` and recent neighbours. Where data
-    /// is free, it also asks for the other authors that this device knows.
+    /// is free, a device without a village also asks for the other authors that it knows.
     pub(crate) fn watch_neighbours(
         &mut self,
         step: &mut Step<'_>,
@@ -206,10 +211,10 @@ impl Links {
             let Some(link) = self.links.front.get_mut(&id) else { continue };
             let (now, is_metered) = (step.now(), link.is_uplink() && self.carrier.is_metered());
             let neighbours = &mut self.neighbours.0;
-            let is_village = !is_metered && !replica.is_scoped();
+            let asks_for_all = !is_metered && !replica.is_scoped() && self.village == UNASSIGNED;
             // Half of the slots stay free for villagers and neighbours who come later.
             let room = (WATCHED_MAX / 2).saturating_sub(link.carrying.watched.len());
-            let known = replica.authors().filter(|_| is_village && room > 0);
+            let known = replica.authors().filter(|_| asks_for_all && room > 0);
             let known = known.filter(|it| !replica.is_frozen(it) && !replica.is_proven(it));
             let is_new =
                 |it: &AuthorId| !link.carrying.watched.contains(it) && Some(*it) != self.own;

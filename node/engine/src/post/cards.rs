@@ -1,7 +1,7 @@
 //! Payers' name cards that wait at a box with their payments. Each is sealed for its payee.
 
 use crate::error::LoadError;
-use crate::step::Step;
+use crate::step::{Step, take_rows};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use hundi_ledger::codec;
@@ -18,7 +18,7 @@ pub(super) struct SealedCards(BTreeMap<Pair, [u8; SEALED_BYTES]>);
 impl SealedCards {
     /// Takes them out of the stored state.
     pub(super) fn take(state: &mut Vec<(Vec<u8>, Vec<u8>)>) -> Result<Self, LoadError> {
-        super::take_rows(state, PREFIX).map(Self)
+        take_rows(state, PREFIX).map(Self)
     }
 
     pub(super) fn get(&self, pair: &Pair) -> Option<[u8; SEALED_BYTES]> {

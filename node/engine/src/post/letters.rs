@@ -7,7 +7,7 @@ use crate::error::LoadError;
 use crate::limits::{
     LETTERS_MAX, LETTERS_PER_PAYEE_MAX, LETTERS_PER_PAYER_MAX, LETTERS_TO_WHOMEVER_MAX,
 };
-use crate::step::Step;
+use crate::step::{Step, take_rows};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -77,7 +77,7 @@ pub(super) struct Letters(BTreeMap<Address, Letter>);
 impl Letters {
     /// Takes them out of the stored state.
     pub(super) fn take(state: &mut Vec<(Vec<u8>, Vec<u8>)>) -> Result<Self, LoadError> {
-        super::take_rows(state, PREFIX).map(Self)
+        take_rows(state, PREFIX).map(Self)
     }
 
     pub(super) fn get(&self, address: &Address) -> Option<&Letter> {

@@ -4,7 +4,7 @@
 use crate::caps::Cap;
 use crate::error::LoadError;
 use crate::limits::{LETTER_KEPT_S, VILLAGERS_MAX};
-use crate::step::Step;
+use crate::step::{Step, take_rows};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use hundi_ledger::codec;
@@ -20,7 +20,7 @@ pub(super) struct RecentUsers(BTreeMap<AuthorId, u32>);
 impl RecentUsers {
     /// Takes them out of the stored state.
     pub(super) fn take(state: &mut Vec<(Vec<u8>, Vec<u8>)>) -> Result<Self, LoadError> {
-        super::take_rows(state, PREFIX).map(Self)
+        take_rows(state, PREFIX).map(Self)
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = AuthorId> + Clone {

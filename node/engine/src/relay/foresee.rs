@@ -7,38 +7,56 @@
 use super::Relay;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
-use hundi_ledger::id::AuthorId;
+use hundi_ledger::id::{AuthorId, Hash, PublicKey, Signature};
 use hundi_ledger::record::item::Item;
 use hundi_ledger::record::proof::Claim;
-use hundi_ledger::replica::Shelf;
+use hundi_ledger::record::{BankRecord, Record, Signed};
+use hundi_ledger::replica::{Key, Shelf};
 
 impl Relay {
-    /// Prepares for items that come with the next inputs, given as they are encoded.
-    ///
-    /// Only entries that handling would verify are verified: those of certified authors that are
-    /// not held, fit the records, and contradict neither what is held nor each other. So a flood
-    /// costs no more than without.
-    pub(crate) fn foresee<'a>(
-        &mut self,
-        entropy: [u8; 32],
+    /// The signatures that handling these encoded items would verify, so that a flood costs no more
+    /// than without. Entries must fit the records, and contradict neither what is held nor each other.
+    pub(crate) fn upcoming_signatures<'a>(
+        &self,
         items: impl IntoIterator<Item = &'a [u8]>,
         shelf: &dyn Shelf,
-    ) {
+    ) -> Vec<(PublicKey, Hash, Signature)> {
         let mut coming: BTreeMap<AuthorId, Vec<Claim>> = BTreeMap::new();
-        let (network, mut due) = (self.replica.network(), Vec::new());
-        for bytes in items {
-            let Ok(Item::Entry(entry)) = Item::decode(&network, bytes) else { continue };
-            let (author, claim) = (entry.header().author, Claim::of(entry.header(), entry.id()));
-            let beside = coming.entry(author).or_default();
-            let repeats = |one: &Claim| one.id == claim.id || one.contradicts(&claim);
-            if self.fits(&author, &claim, shelf) && !beside.iter().any(repeats) {
-                beside.push(claim);
-                due.push((author.key, entry.id(), entry.signature()));
-            }
-        }
-        if due.len() > 1 {
-            self.verifier.verify_ahead(&due, entropy);
-        }
+        let network = self.replica.network();
+        let items = items.into_iter().filter_map(|bytes| Item::decode(&network, bytes).ok());
+        let signatures =
+            items.filter(|item| !self.is_held(item, shelf)).filter_map(|item| match item {
+                Item::Entry(entry) => {
+                    let (author, claim) =
+                        (entry.header().author, Claim::of(entry.header(), entry.id()));
+                    let beside = coming.entry(author).or_default();
+                    let repeats = |one: &Claim| one.id == claim.id || one.contradicts(&claim);
+                    (self.fits(&author, &claim, shelf) && !beside.iter().any(repeats)).then(|| {
+                        beside.push(claim);
+                        (author.key, entry.id(), entry.signature())
+                    })
+                }
+                Item::Receipt(receipt) => {
+                    let is_new =
+                        !self.replica.is_cached(&Key::Receipt(receipt.signer, receipt.id()));
+                    (is_new && self.replica.is_certified(&receipt.signer))
+                        .then(|| (receipt.signer.key, receipt.id(), receipt.signature()))
+                }
+                Item::Grant(record) => self.bank_signature(&record),
+                Item::Checkpoint(record) => self.bank_signature(&record),
+                Item::Freeze(record) => self.bank_signature(&record),
+                Item::Certificate(_) | Item::Bulletin(_) | Item::Proof(_) => None,
+            });
+        signatures.collect()
+    }
+
+    fn bank_signature<T: BankRecord + Record>(
+        &self,
+        record: &Signed<T>,
+    ) -> Option<(PublicKey, Hash, Signature)> {
+        let mut certificates = self.replica.trust().of(record.bank());
+        let certificate = certificates.find(|it| it.number == record.certificate())?;
+        Some((certificate.key, record.id(), record.signature()))
     }
 
     /// Whether an entry would go into the core if its signature holds.

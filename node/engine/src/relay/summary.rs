@@ -23,7 +23,7 @@ impl Relay {
         let count = if self.summarised { usize::MAX } else { SUMMARIES_PER_CALL_MAX };
         for (author, summary) in self.replica.take_summaries(count) {
             let key = [PREFIX, &subject_bytes(&Subject::Author(author))].concat();
-            step.write_summary(key, summary);
+            step.write_row(key, summary);
         }
         if !self.summarised && !self.replica.has_summaries() && step.has_writes() {
             step.put_state(MARK_KEY.to_vec(), &mark(&self.replica));

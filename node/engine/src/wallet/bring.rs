@@ -90,13 +90,13 @@ impl Wallet {
         step: &mut Step<'_>,
         replica: &Replica,
         peer: AuthorId,
-        compared: Range,
+        compared: &[Range],
     ) {
         let news = self.open_records().filter(|record| {
             record.party.is_some_and(|party| party.author != peer)
                 && record.carriers.len() < CARRIERS_MAX
                 && !record.carriers.contains(&peer)
-                && compared.contains(replica.positions().of(&record.author()))
+                && compared.iter().any(|it| it.contains(replica.positions().of(&record.author())))
                 && is_core(replica, step, &Key::entry(record.author(), record.id))
         });
         let ids: Vec<Hash> = news.map(|record| record.id).collect();

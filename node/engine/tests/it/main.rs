@@ -4,6 +4,7 @@
 
 mod alerts;
 mod bank;
+mod boundary;
 mod carried;
 mod chaos;
 mod cheats;
@@ -22,6 +23,7 @@ mod parts;
 mod payments;
 mod refunds;
 mod renewal;
+mod retention;
 mod scopes;
 mod uplink;
 mod village;

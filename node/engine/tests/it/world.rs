@@ -24,6 +24,7 @@ use std::ops::Range;
 
 /// The last tag of a message that every release knows.
 const TAG_KNOWN_LAST: u8 = 18;
+const TAG_VILLAGE: u8 = 27;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Over {
@@ -242,8 +243,9 @@ impl World {
                     let Some(wire) = self.wires.get(&link.0) else { continue };
                     let to = if wire.ends[0] == from { wire.ends[1] } else { wire.ends[0] };
                     let (sender, receiver) = (&self.devices[from], &self.devices[to]);
-                    let is_known =
-                        receiver.filters || sender.filters && !receiver.is_earlier_release;
+                    let is_known = receiver.filters
+                        || (sender.filters || bytes[0] == TAG_VILLAGE)
+                            && !receiver.is_earlier_release;
                     assert!(
                         wire.is_post || bytes[0] <= TAG_KNOWN_LAST || is_known,
                         "an earlier release hears of it"

@@ -1,0 +1,39 @@
+//! Village membership. A *member* is an author with a spending grant or an undecided entry, and the
+//! nodes of a village reconcile only their members. Any other author is a *guest*. Membership
+//! depends only on the author's core, so nodes with the same records agree on it.
+
+use super::slot::Slot;
+use super::{Replica, Shelf};
+use crate::id::{AuthorId, Hash, hash_in};
+
+impl Slot {
+    /// The author's element, if it is a member. Only spending grants lapse.
+    pub(super) fn member(&self) -> Option<&Hash> {
+        self.element.as_ref().filter(|_| self.lapses != u32::MAX || self.entries > 0)
+    }
+}
+
+impl Replica {
+    /// Whether an author has a spending grant, or an undecided entry in the core.
+    pub fn is_member(&self, author: &AuthorId) -> bool {
+        self.slots.get(author).and_then(Slot::member).is_some()
+    }
+
+    /// A digest of the members, the banks' records and the live alerts. Unlike
+    /// [`Replica::digest`], it does not resist chosen collisions: use it only as a hint.
+    pub fn village_digest(&self) -> Hash {
+        let (network, alerts) = (self.network(), self.alerts.sum.digest(&self.network()));
+        hash_in("hundi v1 village digest", &network, &[&self.members.0, &alerts.0])
+    }
+
+    /// A rank for eviction from a full village, lowest first: guests, then authors without undecided
+    /// entries, each by the time at which its last spending grant lapses.
+    pub fn eviction_rank(&self, author: &AuthorId, shelf: &dyn Shelf) -> (bool, Option<u32>) {
+        let slot = self.slots.get(author);
+        let is_undecided =
+            slot.is_some_and(|it| it.entries > 0) || self.cached.contains_key(author);
+        let known = slot.and_then(Slot::member).and_then(|_| self.peek(author, shelf));
+        let last = known.and_then(|it| it.last_to_lapse(&self.trust, self.bank_time(author.bank)));
+        (is_undecided, last.map(|(until, _)| until))
+    }
+}

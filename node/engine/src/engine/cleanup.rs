@@ -1,0 +1,99 @@
+//! Background deletion, one page per call: lapsed grants, expired receipts and guests, and the
+//! authors that a full village evicts.
+
+use super::Engine;
+use crate::caps::Cap;
+use crate::limits::VILLAGE_AUTHORS_MAX;
+use crate::post::Mailbox;
+use crate::retention::{Policy, take_page};
+use crate::step::Step;
+use crate::wallet::Wallet;
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+use hundi_ledger::id::AuthorId;
+
+use hundi_ledger::replica::Key;
+use hundi_ledger::sort::OrderBy;
+
+impl Engine {
+    /// Applies the retention policy of this node's role.
+    pub(super) fn update_retention(&mut self, step: &mut Step<'_>) {
+        let village = self.links.has_village().then_some(Policy::Village);
+        let policy = self.links.filters().then_some(Policy::Gateway).or(village);
+        self.retention.set_policy(step, self.relay.replica_mut(), policy);
+    }
+
+    pub(super) fn has_cleanup(&self) -> bool {
+        self.replica().is_lapsing() || self.retention.has_work()
+    }
+
+    /// Does the next page of lapsing, or else of the retention sweep.
+    pub(super) fn clean_up(&mut self, step: &mut Step<'_>) {
+        if self.replica().is_lapsing() {
+            let changes = self.relay.replica_mut().lapse_page(step);
+            self.store(step, changes);
+            return;
+        }
+        let (mut receipts, mut guests) = (Vec::new(), Vec::new());
+        for (author, expired) in self.retention.sweep(step, self.relay.replica()) {
+            for id in expired.receipts {
+                if !self.wallet_keeps(&Key::Receipt(author, id)) {
+                    self.relay.forget_receipt(&author, &id);
+                    step.delete_item(Key::Receipt(author, id));
+                    receipts.push(id);
+                }
+            }
+            guests.extend(expired.is_guest.then_some(author));
+        }
+        self.retention.add_tombstones(step, self.relay.replica_mut(), &receipts);
+        self.forget(step, guests);
+    }
+
+    /// Chooses the authors to evict if a village holds more than `threshold`.
+    pub(super) fn plan_evictions(&mut self, step: &mut Step<'_>, threshold: usize) {
+        let replica = self.relay.replica();
+        let held = replica.authors().len() - replica.alerts_len();
+        if !self.links.has_village() || held <= threshold || !self.retention.evicting.is_empty() {
+            return;
+        }
+        step.reached(Cap::VillageAuthors);
+        let pinned = self.pinned();
+        let authors = replica.authors().filter(|it| !pinned.contains(it) && !self.is_alert(it));
+        let mut ranked: Vec<_> = authors.map(|it| (replica.eviction_rank(it, step), *it)).collect();
+        ranked.order_by(|ranked| *ranked);
+        let excess = ranked.into_iter().take(held - VILLAGE_AUTHORS_MAX);
+        self.retention.evicting = excess.map(|(_, author)| author).collect();
+    }
+
+    /// Evicts the next page. A session may overfill a village up to twice its limit, so that the
+    /// result does not depend on the order of arrival.
+    pub(super) fn evict(&mut self, step: &mut Step<'_>) {
+        self.plan_evictions(step, 2 * VILLAGE_AUTHORS_MAX);
+        let page = take_page(&mut self.retention.evicting);
+        self.forget(step, page);
+    }
+
+    fn forget(&mut self, step: &mut Step<'_>, authors: Vec<AuthorId>) {
+        if authors.is_empty() {
+            return;
+        }
+        let pinned = self.pinned();
+        for author in authors {
+            if !pinned.contains(&author) && !self.is_alert(&author) {
+                let changes = self.relay.replica_mut().forget(author, step);
+                self.store(step, changes);
+            }
+        }
+    }
+
+    /// The authors that this node needs: itself, its payers, its peers and a box's users.
+    fn pinned(&self) -> BTreeSet<AuthorId> {
+        let of_wallet = self.wallet.iter().flat_map(Wallet::authors);
+        let of_box = self.post.iter().flat_map(Mailbox::authors);
+        of_wallet.chain(of_box).chain(self.links.proven_keys()).collect()
+    }
+
+    fn is_alert(&self, author: &AuthorId) -> bool {
+        self.replica().alert(author).next().is_some()
+    }
+}

@@ -1,0 +1,265 @@
+//! The village boundary: which records a node exchanges with a neighbour.
+//!
+//! Nodes of the same named village reconcile its members. Nodes of different villages exchange only
+//! alerts and the undecided payments that they signed or received, whose authors thereby join the
+//! other village. Two nodes without a village, and any node with an earlier release, reconcile
+//! everything.
+//!
+//! A responder that needs the initiator's village ignores its opening and sends its own id. The
+//! initiator answers with its id, and opens the session again.
+
+use super::carrier::payers;
+use super::{Link, Links};
+use crate::input::{LinkId, LinkKind};
+use crate::limits::FOREIGN_PAYERS_MAX;
+use crate::message::Message;
+use crate::output::Payload;
+use crate::step::Step;
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+use hundi_ledger::id::{AuthorId, Serial};
+use hundi_ledger::record::item::Item;
+use hundi_ledger::replica::range::Range;
+use hundi_ledger::replica::{Key, Replica};
+use hundi_ledger::sync::{CACHE_OFFERS_MAX, Terms, VillageHint};
+
+/// The id of nodes without a village.
+pub(super) const UNASSIGNED: [u8; 8] = [0; 8];
+
+/// Where a link's peer stands to this node's village.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Relation {
+    /// Villages do not apply.
+    Open,
+    /// The peer has not answered yet.
+    Unknown,
+    Same,
+    Foreign,
+}
+
+/// The village state of one link.
+#[derive(Debug, Default)]
+pub(super) struct PeerVillage {
+    /// Whether the peer knows [`Message::Village`].
+    is_supported: bool,
+    id: Option<[u8; 8]>,
+    /// Whether the peer has been sent this node's current id.
+    is_told: bool,
+    /// Guests' records that were sent since the last session ended.
+    sent: BTreeSet<Key>,
+}
+
+impl Links {
+    pub(crate) fn has_village(&self) -> bool {
+        self.village != UNASSIGNED
+    }
+
+    /// Whether this node publishes and forwards by gossip, which would ignore the boundary.
+    pub(crate) fn gossips(&self) -> bool {
+        !self.filters() && !self.has_village()
+    }
+
+    /// Whether gossip reaches a link's peer, so that items need no push.
+    pub(super) fn is_gossiped(&self, link: &Link) -> bool {
+        link.kind == LinkKind::Gossip && self.gossips() && self.relation(link) == Relation::Open
+    }
+
+    pub(crate) fn is_foreign(&self, id: LinkId) -> bool {
+        self.links.get(&id).is_some_and(|link| self.relation(link) == Relation::Foreign)
+    }
+
+    fn has_boundary(&self, link: &Link) -> bool {
+        matches!(link.kind, LinkKind::Mesh | LinkKind::Gossip)
+            && !(self.filters() || self.is_earlier_release || link.is_uplink())
+    }
+
+    pub(super) fn relation(&self, link: &Link) -> Relation {
+        match link.village.id {
+            Some(id) if id != self.village => Relation::Foreign,
+            _ if !self.has_village() || !self.has_boundary(link) => Relation::Open,
+            Some(_) => Relation::Same,
+            None if link.peer.is_none() => Relation::Unknown,
+            None => Relation::Open,
+        }
+    }
+
+    /// Moves this node to a village, and renegotiates its links.
+    pub(crate) fn set_village(&mut self, step: &mut Step<'_>, village: Option<[u8; 8]>) {
+        let village = village.filter(|_| !self.is_earlier_release).unwrap_or(UNASSIGNED);
+        if core::mem::replace(&mut self.village, village) == village {
+            return;
+        }
+        let links = self.links.front.iter().filter(|(_, link)| self.has_boundary(link));
+        for id in links.map(|(id, _)| *id).collect::<Vec<_>>() {
+            let Some(link) = self.links.get_mut(&id) else { continue };
+            link.end_session();
+            (link.peer, link.next_sync_ms, link.village.is_told) = (None, step.now_ms, false);
+            self.tell_village(step, id);
+        }
+    }
+
+    fn tell_village(&mut self, step: &mut Step<'_>, id: LinkId) {
+        if let Some(Link { village, .. }) = self.links.get_mut(&id)
+            && village.is_supported
+            && !core::mem::replace(&mut village.is_told, true)
+        {
+            self.say(step, id, &Message::Village(self.village));
+        }
+    }
+
+    /// Asks for the peer's village if a session depends on it. Returns whether the opening must be
+    /// ignored.
+    pub(super) fn defers_opening(
+        &mut self,
+        step: &mut Step<'_>,
+        id: LinkId,
+        opening: &[u8],
+    ) -> bool {
+        let applies = self.links.get(&id).is_some_and(|link| self.has_boundary(link));
+        let hint = VillageHint::of(opening);
+        let matters = self.has_village() || hint == Some(VillageHint::Named);
+        let Some(link) = self.links.get_mut(&id).filter(|_| applies) else { return false };
+        link.village.is_supported |= hint.is_some();
+        let defers = matters && link.village.is_supported && link.village.id.is_none();
+        if defers {
+            link.end_session();
+            self.tell_village(step, id);
+        }
+        defers
+    }
+
+    /// Takes a peer's village. Returns false if the link has no use for one.
+    pub(super) fn hear_village(
+        &mut self,
+        step: &mut Step<'_>,
+        replica: &Replica,
+        id: LinkId,
+        village: [u8; 8],
+    ) -> bool {
+        let applies = self.links.get(&id).is_some_and(|link| self.has_boundary(link));
+        let Some(link) = self.links.get_mut(&id).filter(|_| applies) else { return false };
+        link.end_session();
+        // Opening a session costs a pass over the core.
+        link.looks.spend(replica.core_len() as u64);
+        (link.village.is_supported, link.village.id) = (true, Some(village));
+        self.tell_village(step, id);
+        true
+    }
+
+    pub(super) fn apply_boundary(&self, replica: &Replica, link: &Link, terms: &mut Terms) {
+        let hint = if self.has_village() { VillageHint::Named } else { VillageHint::Unassigned };
+        terms.village = self.has_boundary(link).then_some(hint);
+        match self.relation(link) {
+            Relation::Same => terms.members_only = true,
+            Relation::Foreign => terms.scope = replica.range_of(self.own.as_ref()),
+            Relation::Open | Relation::Unknown => {}
+        }
+    }
+
+    /// Whether a new item is pushed on a link.
+    pub(super) fn may_cross(
+        &self,
+        replica: &Replica,
+        link: &Link,
+        key: &Key,
+        is_own: bool,
+    ) -> bool {
+        match (self.relation(link), key) {
+            (Relation::Open | Relation::Same, _) | (_, Key::Certificate(..) | Key::Bulletin(_)) => {
+                true
+            }
+            (_, Key::Freeze(author) | Key::Proof(author)) => replica.alert(author).next().is_some(),
+            (_, Key::Entry(..) | Key::Receipt(..)) => is_own,
+            (_, Key::Grant(author, _) | Key::Checkpoint(author)) => link.proven == Some(*author),
+        }
+    }
+
+    /// Chooses what a session offers to another village: this device's undecided payments with their
+    /// receipts, and the peer's own records.
+    pub(super) fn choose_for_foreign(
+        &mut self,
+        replica: &Replica,
+        id: LinkId,
+        own: &BTreeSet<Key>,
+    ) {
+        let Some(link) = self.links.get_mut(&id) else { return };
+        let payers = payers(own);
+        let undecided = replica.undecided().filter(|(author, _)| payers.contains(author));
+        let chosen: Vec<_> =
+            undecided.map(|(author, state)| (*author, state)).take(FOREIGN_PAYERS_MAX).collect();
+        // Offering a guest's records would fetch its grants, and make every passer-by a member.
+        let peer = link.proven.filter(|peer| replica.is_member(peer));
+        let authors = chosen.iter().map(|(author, _)| *author).chain(peer).collect();
+        let cached =
+            replica.cached().filter(|(key, _)| own.contains(key) && !link.offered.contains(key));
+        let cached = cached.take(CACHE_OFFERS_MAX).collect();
+        if let Some(session) = &mut link.session {
+            session.offer_only(authors, cached);
+        }
+        link.carrying.chosen = Some(chosen);
+    }
+
+    /// Ends a session's village state. Returns the authors that another village now holds as this
+    /// node does.
+    pub(super) fn finish_crossing(
+        &mut self,
+        now: u32,
+        replica: &Replica,
+        id: LinkId,
+    ) -> Vec<Range> {
+        let (is_foreign, has_village) = (self.is_foreign(id), self.has_village());
+        let Some(link) = self.links.get_mut(&id) else { return Vec::new() };
+        link.village.sent.clear();
+        // Asking the bank for a visitor's grants would keep it in the village.
+        if let Some(peer) = link.proven.filter(|_| has_village && !is_foreign && !link.is_box()) {
+            self.neighbours.met(now, peer);
+        }
+        let Some(chosen) = link.carrying.chosen.take_if(|_| is_foreign) else { return Vec::new() };
+        let unchanged = replica.undecided().filter(|(it, state)| chosen.contains(&(**it, *state)));
+        unchanged.map(|(author, _)| replica.range_of(Some(author))).collect()
+    }
+
+    /// Sends the enrolment grant that a receipt needs, where no session reconciles its signer.
+    pub(super) fn introduce_signer(
+        &mut self,
+        step: &mut Step<'_>,
+        replica: &Replica,
+        id: LinkId,
+        signer: AuthorId,
+    ) {
+        let is_needed = match self.links.get(&id).map(|link| self.relation(link)) {
+            None | Some(Relation::Open) => false,
+            Some(Relation::Same) => !replica.is_member(&signer),
+            Some(Relation::Unknown | Relation::Foreign) => true,
+        };
+        if is_needed {
+            self.send_once(step, id, Key::Grant(signer, Serial::ENROLMENT));
+        }
+    }
+
+    /// Answers an entry whose author remains a guest with the records that decide it. Otherwise the
+    /// sender would keep a member that this node never has.
+    pub(crate) fn answer_guest_entry(
+        &mut self,
+        step: &mut Step<'_>,
+        replica: &Replica,
+        id: LinkId,
+        item: &[u8],
+    ) {
+        if self.links.get(&id).is_some_and(|link| self.relation(link) == Relation::Same)
+            && let Ok(Item::Entry(entry)) = Item::decode(&self.network, item)
+            && let author = entry.header().author
+            && replica.is_certified(&author)
+            && !replica.is_member(&author)
+        {
+            self.send_once(step, id, Key::Checkpoint(author));
+            self.send_once(step, id, Key::Proof(author));
+        }
+    }
+
+    fn send_once(&mut self, step: &mut Step<'_>, id: LinkId, key: Key) {
+        if self.links.get_mut(&id).is_some_and(|link| link.village.sent.insert(key)) {
+            step.send(id, Payload::Item(key));
+        }
+    }
+}

@@ -1,0 +1,83 @@
+//! A gateway's durable hand-over between its mesh node and its bank, so that a start need not
+//! compare their whole stores.
+//!
+//! The *outbox* lists the stored items that the bank has yet to process, except entries: those stay
+//! undecided until it has. The *cursor* records how far the bank's records have been published.
+//! Without a cursor, the gateway compares everything.
+
+use crate::caps::Cap;
+use crate::error::LoadError;
+use crate::input::Source;
+use crate::limits::OUTBOX_ITEMS_MAX;
+use crate::step::{Step, take_rows};
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+use hundi_ledger::codec;
+use hundi_ledger::replica::Key;
+
+const PREFIX: &[u8] = b"outbox/";
+const CURSOR_KEY: &[u8] = b"bank_cursor";
+
+#[derive(Debug, Default)]
+pub(crate) struct Outbox {
+    pub(crate) is_enabled: bool,
+    keys: BTreeMap<Key, ()>,
+    cursor: Option<Vec<u8>>,
+    /// An item found no room, so no cursor may be stored before the next start.
+    has_overflowed: bool,
+}
+
+impl Outbox {
+    /// Takes its rows out of the stored state.
+    pub(crate) fn take(state: &mut Vec<(Vec<u8>, Vec<u8>)>) -> Result<Self, LoadError> {
+        let cursor = state.extract_if(.., |(key, _)| key == CURSOR_KEY).next().map(|row| row.1);
+        Ok(Self { keys: take_rows(state, PREFIX)?, cursor, ..Self::default() })
+    }
+
+    pub(crate) fn keys(&self) -> impl Iterator<Item = Key> {
+        self.keys.keys().copied()
+    }
+
+    pub(crate) fn cursor(&self) -> Option<&[u8]> {
+        self.cursor.as_deref()
+    }
+
+    pub(crate) fn set_cursor(&mut self, step: &mut Step<'_>, cursor: Option<Vec<u8>>) {
+        let cursor = cursor.filter(|_| !self.has_overflowed);
+        if cursor != self.cursor {
+            step.write_row(CURSOR_KEY.to_vec(), cursor.clone());
+            self.cursor = cursor;
+        }
+    }
+
+    /// Lists a new item, unless it is one of the records that the bank publishes.
+    pub(crate) fn note_new(&mut self, step: &mut Step<'_>, key: Key, source: Source) {
+        if source != Source::Local || matches!(key, Key::Receipt(..) | Key::Proof(_)) {
+            self.add(step, key);
+        }
+    }
+
+    pub(crate) fn add(&mut self, step: &mut Step<'_>, key: Key) {
+        if !self.is_enabled || matches!(key, Key::Entry(..)) || self.keys.contains_key(&key) {
+            return;
+        }
+        if self.keys.len() < OUTBOX_ITEMS_MAX {
+            self.keys.insert(key, ());
+            step.write_row(row_key(&key), Some(codec::encode(&key)));
+        } else {
+            step.reached(Cap::DeferredItems);
+            self.has_overflowed = true;
+            self.set_cursor(step, None);
+        }
+    }
+
+    pub(crate) fn remove(&mut self, step: &mut Step<'_>, key: &Key) {
+        if self.keys.remove(key).is_some() {
+            step.write_row(row_key(key), None);
+        }
+    }
+}
+
+fn row_key(key: &Key) -> Vec<u8> {
+    [PREFIX, blake3::hash(&codec::encode(key)).as_bytes()].concat()
+}

@@ -1,0 +1,220 @@
+//! Retention of the items that no checkpoint or grant ever ends: receipts and, in a named village,
+//! guests. A node without a village keeps both.
+//!
+//! Ages are stamped in periodic sweeps and measured in bank time. Nothing expires while a village is
+//! cut off from its bank, or because a clock is ahead.
+
+use crate::caps::Cap;
+use crate::error::LoadError;
+use crate::limits::{
+    GATEWAY_RECEIPTS_KEPT_S, RETENTION_PAGE_AUTHORS, TOMBSTONE_KEPT_S, TOMBSTONES_MAX,
+    VILLAGE_KEPT_S,
+};
+use crate::step::{Step, take_rows};
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::vec::Vec;
+use borsh::{BorshDeserialize, BorshSerialize};
+use hundi_ledger::codec;
+use hundi_ledger::id::{AuthorId, Hash};
+use hundi_ledger::replica::Replica;
+
+const AGE_PREFIX: &[u8] = b"age/";
+const TOMBSTONE_PREFIX: &[u8] = b"tombstones/";
+/// Sweeps during the time for which items are kept.
+const SWEEPS: u32 = 12;
+/// Tombstones in one stored row.
+const TOMBSTONES_PER_ROW: usize = 512;
+
+/// The end of a row of tombstones in bank time, and its first id.
+type TombstoneRow = (u32, Hash);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Policy {
+    Village,
+    Gateway,
+}
+
+impl Policy {
+    fn kept_s(self) -> u32 {
+        match self {
+            Policy::Village => VILLAGE_KEPT_S,
+            Policy::Gateway => GATEWAY_RECEIPTS_KEPT_S,
+        }
+    }
+
+    fn period(self, time: u32) -> u32 {
+        time / (self.kept_s() / SWEEPS)
+    }
+}
+
+/// The stamps of one author.
+#[derive(Clone, Debug, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+struct Age {
+    guest_since: Option<u32>,
+    /// Times, each with the start of the id of the newest receipt that had arrived by then.
+    receipts: Vec<(u32, [u8; 4])>,
+}
+
+/// What has expired of one author.
+pub(crate) struct Expired {
+    pub(crate) receipts: Vec<Hash>,
+    pub(crate) is_guest: bool,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Retention {
+    policy: Option<Policy>,
+    ages: BTreeMap<AuthorId, Age>,
+    /// The stored rows of tombstones. Their ids move to the replica at start-up.
+    tombstones: BTreeMap<TombstoneRow, Vec<Hash>>,
+    /// The period of the last sweep since the start.
+    swept: Option<u32>,
+    /// Authors that the running sweep has yet to visit.
+    due: Vec<AuthorId>,
+    /// Authors that a full village has yet to evict.
+    pub(crate) evicting: Vec<AuthorId>,
+}
+
+impl Retention {
+    /// Takes its rows out of the stored state.
+    pub(crate) fn take(state: &mut Vec<(Vec<u8>, Vec<u8>)>) -> Result<Self, LoadError> {
+        let (ages, tombstones) =
+            (take_rows(state, AGE_PREFIX)?, take_rows(state, TOMBSTONE_PREFIX)?);
+        Ok(Self { ages, tombstones, ..Self::default() })
+    }
+
+    pub(crate) fn restore_tombstones(&mut self, replica: &mut Replica) {
+        for ((until, _), ids) in &mut self.tombstones {
+            replica.add_tombstones(&core::mem::take(ids), *until);
+        }
+    }
+
+    pub(crate) fn set_policy(
+        &mut self,
+        step: &mut Step<'_>,
+        replica: &mut Replica,
+        policy: Option<Policy>,
+    ) {
+        if core::mem::replace(&mut self.policy, policy) != policy {
+            (self.swept, self.due, self.evicting) = Default::default();
+            self.schedule(step, replica);
+        }
+    }
+
+    /// Begins a sweep if bank time has entered a new period.
+    pub(crate) fn schedule(&mut self, step: &mut Step<'_>, replica: &mut Replica) {
+        let bank_time = bank_time(replica);
+        let expired = self.tombstones.extract_if(.., |(until, _), _| *until < bank_time);
+        if expired.map(|(row, _)| step.delete_state(tombstone_key(&row))).count() > 0 {
+            replica.expire_tombstones(bank_time);
+        }
+        let Some(policy) = self.policy.filter(|_| bank_time > 0) else { return };
+        let period = Some(policy.period(bank_time));
+        if core::mem::replace(&mut self.swept, period) == period {
+            return;
+        }
+        let mut due: BTreeSet<AuthorId> = match policy {
+            Policy::Village => {
+                replica.authors().filter(|it| !replica.is_member(it)).copied().collect()
+            }
+            Policy::Gateway => BTreeSet::new(),
+        };
+        due.extend(replica.signers().chain(self.ages.keys()));
+        self.due = due.into_iter().collect();
+    }
+
+    pub(crate) fn has_work(&self) -> bool {
+        !self.due.is_empty() || !self.evicting.is_empty()
+    }
+
+    /// Visits the next page of the sweep: stamps what is new, and returns what has expired.
+    pub(crate) fn sweep(
+        &mut self,
+        step: &mut Step<'_>,
+        replica: &Replica,
+    ) -> Vec<(AuthorId, Expired)> {
+        let Some(policy) = self.policy else { return Vec::new() };
+        let bank_time = bank_time(replica);
+        // The newest bulletin may be days old, and the next one would end fresh stamps at once.
+        let now = step.now().clamp(bank_time, bank_time.saturating_add(TOMBSTONE_KEPT_S));
+        let page = take_page(&mut self.due).into_iter().map(|author| {
+            let before = self.ages.remove(&author).unwrap_or_default();
+            let mut age = before.clone();
+            let expired = age.update(replica, &author, policy, (now, bank_time));
+            let is_empty = age == Age::default();
+            if age != before {
+                let row = (!is_empty).then(|| codec::encode(&(author, &age)));
+                step.write_row([AGE_PREFIX, &author.to_bytes()].concat(), row);
+            }
+            if !is_empty {
+                self.ages.insert(author, age);
+            }
+            (author, expired)
+        });
+        page.collect()
+    }
+
+    /// Refuses these receipts for some days, if this node belongs to a village.
+    pub(crate) fn add_tombstones(
+        &mut self,
+        step: &mut Step<'_>,
+        replica: &mut Replica,
+        ids: &[Hash],
+    ) {
+        let until = bank_time(replica).saturating_add(TOMBSTONE_KEPT_S);
+        for ids in ids.chunks(TOMBSTONES_PER_ROW).filter(|_| self.policy == Some(Policy::Village)) {
+            if replica.tombstones().len() + ids.len() > TOMBSTONES_MAX {
+                return step.reached(Cap::Tombstones);
+            }
+            let Some(row) = ids.first().map(|first| (until, *first)) else { continue };
+            step.write_row(tombstone_key(&row), Some(codec::encode(&(row, ids))));
+            self.tombstones.insert(row, Vec::new());
+            replica.add_tombstones(ids, until);
+        }
+    }
+}
+
+impl Age {
+    fn update(
+        &mut self,
+        replica: &Replica,
+        author: &AuthorId,
+        policy: Policy,
+        (now, bank_time): (u32, u32),
+    ) -> Expired {
+        let is_over = |stamp: u32| stamp.saturating_add(policy.kept_s()) <= bank_time;
+        let short = |id: &Hash| core::array::from_fn(|at| id.0[at]);
+        let mut receipts: Vec<Hash> = replica.receipts_of(author).copied().collect();
+        let newest = receipts.last().map(short);
+        if let Some(newest) = newest.filter(|id| self.receipts.iter().all(|(_, it)| it != id)) {
+            self.receipts.pop_if(|(stamp, _)| policy.period(*stamp) == policy.period(now));
+            self.receipts.push((now, newest));
+        }
+        let over = self.receipts.extract_if(.., |(stamp, _)| is_over(*stamp));
+        let last = over.filter_map(|(_, id)| receipts.iter().position(|it| short(it) == id)).max();
+        let expired = last.map_or(0, |at| at + 1);
+        let has_receipts = expired < receipts.len();
+        receipts.truncate(expired);
+
+        let is_guest =
+            policy == Policy::Village && replica.knows(author) && !replica.is_member(author);
+        self.guest_since = is_guest.then(|| self.guest_since.unwrap_or(now));
+        let is_guest = self.guest_since.take_if(|since| is_over(*since) && !has_receipts).is_some();
+        Expired { receipts, is_guest }
+    }
+}
+
+/// Removes one page of work from a list.
+pub(crate) fn take_page(authors: &mut Vec<AuthorId>) -> Vec<AuthorId> {
+    authors.split_off(authors.len().saturating_sub(RETENTION_PAGE_AUTHORS))
+}
+
+/// The latest time that any bank has announced.
+fn bank_time(replica: &Replica) -> u32 {
+    let banks = replica.trust().network().definition().banks.iter();
+    banks.map(|bank| replica.bank_time(bank.number)).max().unwrap_or(0)
+}
+
+fn tombstone_key(row: &TombstoneRow) -> Vec<u8> {
+    [TOMBSTONE_PREFIX, &codec::encode(row)].concat()
+}

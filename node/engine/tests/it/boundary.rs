@@ -1,0 +1,168 @@
+//! What the nodes of one village, and of different villages, exchange.
+
+use crate::bank::{author, sealing};
+use crate::world::{Over, World};
+use hundi_engine::control::FullSync;
+use hundi_engine::{Config, Control};
+use hundi_ledger::record::checkpoint::Outcome;
+use hundi_ledger::record::grant::Grant;
+use hundi_ledger::replica::Key;
+use std::collections::BTreeSet;
+
+pub const RAMPUR: u8 = 1;
+pub const SITAPUR: u8 = 2;
+
+/// An author's records, with an enrolment that never lapses, as a real bank's.
+pub fn records(world: &World, seed: u8, limit: u64) -> Vec<Vec<u8>> {
+    let enrolment = world.bank.grant(author(seed), sealing(seed), 0, 0);
+    let mut records = world.records(seed, limit);
+    records[1] = world.bank.granted(Grant { claim_until: u32::MAX, ..enrolment });
+    records
+}
+
+pub fn join(world: &mut World, device: usize, village: u8) {
+    world.control(device, Control::Village { id: (village > 0).then_some([village; 8]) });
+}
+
+/// A phone in a village, or in none at 0. Without a limit, it is a guest everywhere.
+pub fn phone(world: &mut World, seed: u8, limit: u64, village: u8) -> usize {
+    let device = world.add_with(Some(seed), Config::default(), Default::default());
+    world.publish(device, records(world, seed, limit));
+    join(world, device, village);
+    device
+}
+
+fn members(world: &World, device: usize) -> BTreeSet<u8> {
+    let replica = world.devices[device].engine.replica();
+    (0..50).filter(|seed| replica.is_member(&author(*seed))).collect()
+}
+
+fn agree(world: &World, one: usize, other: usize) -> bool {
+    let [one, other] = [one, other].map(|it| world.devices[it].engine.advertised_digest());
+    one == other
+}
+
+#[test]
+fn neighbours_converge_on_members_and_a_passer_by_gets_none() {
+    for (over, village) in [(Over::Link, SITAPUR), (Over::Gossip, SITAPUR), (Over::Link, 0)] {
+        for is_visitor_first in [true, false] {
+            let mut world = World::new();
+            let [asha, ravi] = [1, 2].map(|seed| phone(&mut world, seed, 1_000, RAMPUR));
+            let visitor = phone(&mut world, 3, 1_000, village);
+            world.publish(visitor, records(&world, 4, 1_000));
+            world.connect(asha, ravi, over);
+            let [one, other] = if is_visitor_first { [visitor, ravi] } else { [ravi, visitor] };
+            world.connect(one, other, over);
+            world.pass(60);
+            let id = world.paid(asha, ravi, 100);
+            world.decide(ravi, 1, id, Outcome::Settled);
+            world.pass(300);
+            assert!(agree(&world, asha, ravi));
+            assert_eq!(members(&world, asha), [1, 2].into());
+            assert!(!world.known(visitor).contains(&author(1)));
+            assert!(!world.known(ravi).contains(&author(4)));
+            assert_eq!(world.devices[visitor].engine.peers()[0].in_sync, Some(true));
+        }
+    }
+}
+
+#[test]
+fn travellers_payment_is_carried_by_the_shops_village_and_its_outcome_returns() {
+    let mut world = World::new();
+    let gateway = world.add_filtering_gateway(1, FullSync::Listed);
+    world.publish(gateway, [records(&world, 1, 1_000), records(&world, 2, 0)].concat());
+    let (traveller, shop) = (phone(&mut world, 1, 1_000, SITAPUR), phone(&mut world, 2, 0, RAMPUR));
+    let (carrier, stranger) = (phone(&mut world, 3, 1_000, RAMPUR), phone(&mut world, 4, 1_000, 3));
+    let id = world.pay_at_stall(traveller, shop, 100);
+    world.meet(shop, carrier, 5);
+    world.meet(carrier, stranger, 5);
+    assert_eq!((world.entries_stored(carrier), world.entries_stored(stranger)), (1, 0));
+
+    world.call_bank(carrier, gateway);
+    assert_eq!(world.told(gateway), [id].into());
+    let receipts =
+        world.devices[gateway].store.items.keys().filter(|it| matches!(it, Key::Receipt(..)));
+    assert_eq!(receipts.count(), 1);
+    world.decide(gateway, 1, id, Outcome::Settled);
+    world.pass(120);
+    world.call_bank(carrier, gateway);
+    world.meet(carrier, shop, 5);
+    assert_eq!(world.word(shop, &id), "settled");
+    // Any phone of the village tells the traveller.
+    world.meet(traveller, carrier, 5);
+    assert_eq!(world.word(traveller, &id), "settled");
+}
+
+#[test]
+fn neighbouring_stalls_of_different_villages_catch_a_double_spend() {
+    let mut world = World::new();
+    let cheat = phone(&mut world, 1, 1_000, 3);
+    let copy = world.add_copy(cheat);
+    let (one, other) = (phone(&mut world, 2, 0, RAMPUR), phone(&mut world, 3, 0, SITAPUR));
+    world.pay_at_stall(cheat, one, 1_000);
+    world.pay_at_stall(copy, other, 1_000);
+    world.meet(one, other, 60);
+    assert!(world.holds_proof(one, &author(1)) && world.holds_proof(other, &author(1)));
+}
+
+#[test]
+fn alert_crosses_every_boundary() {
+    let mut world = World::new();
+    let phones = [1, 2, 3].map(|seed| phone(&mut world, seed, 1_000, seed));
+    world.connect(phones[0], phones[1], Over::Gossip);
+    world.pass(5);
+    world.publish(
+        phones[0],
+        [records(&world, 9, 1_000), vec![world.bank.freeze(author(9))]].concat(),
+    );
+    world.run();
+    world.meet(phones[2], phones[1], 5);
+    assert!(phones.iter().all(|it| world.devices[*it].engine.replica().alerts_len() == 1));
+}
+
+#[test]
+fn earlier_release_exchanges_everything_and_hears_of_no_village() {
+    for is_earlier_first in [true, false] {
+        let mut world = World::new();
+        let (earlier, current) =
+            (phone(&mut world, 1, 1_000, 0), phone(&mut world, 2, 1_000, RAMPUR));
+        world.control(earlier, Control::EarlierRelease);
+        world.publish(earlier, records(&world, 3, 1_000));
+        world.publish(current, records(&world, 4, 1_000));
+        let [one, other] = if is_earlier_first { [earlier, current] } else { [current, earlier] };
+        world.meet(one, other, 60);
+        world.assert_converged();
+    }
+}
+
+#[test]
+fn moving_takes_effect_on_open_links() {
+    for mover in 0..2 {
+        let mut world = World::new();
+        let phones = [phone(&mut world, 1, 1_000, RAMPUR), phone(&mut world, 2, 1_000, SITAPUR)];
+        world.connect(phones[0], phones[1], Over::Link);
+        world.pass(60);
+        assert_eq!(members(&world, phones[0]), [1].into());
+        join(&mut world, phones[mover], [SITAPUR, RAMPUR][mover]);
+        world.pass(60);
+        assert!(agree(&world, phones[0], phones[1]));
+        join(&mut world, phones[mover], 3);
+        world.pass(60);
+        world.publish(phones[0], records(&world, 5, 1_000));
+        world.pass(300);
+        assert_eq!(members(&world, phones[1]), [1, 2].into());
+    }
+}
+
+#[test]
+fn first_contact_with_another_village_does_not_grow_with_it() {
+    let bytes = [10, 300].map(|villagers| {
+        let mut world = World::new();
+        let (local, visitor) =
+            (phone(&mut world, 1, 1_000, RAMPUR), phone(&mut world, 2, 1_000, SITAPUR));
+        world.add_customers(local, 0..villagers, false);
+        world.meet(visitor, local, 5);
+        world.bytes
+    });
+    assert_eq!(bytes[0], bytes[1]);
+}

@@ -1,0 +1,163 @@
+//! What a node deletes: expired receipts and guests, lapsed grants, and a full village's excess.
+
+use crate::bank::{START, author};
+use crate::boundary::{RAMPUR, join, phone, records};
+use crate::world::{Over, World};
+use hundi_engine::Control;
+use hundi_engine::control::FullSync;
+use hundi_engine::limits::VILLAGERS_MAX;
+use hundi_ledger::record::checkpoint::Outcome;
+use hundi_ledger::replica::Key;
+
+const DAY: u64 = 86_400;
+const SHOP: u8 = 2;
+
+fn receipts(world: &World, device: usize) -> usize {
+    world.devices[device].store.items.keys().filter(|it| matches!(it, Key::Receipt(..))).count()
+}
+
+/// Lets days pass, with a bulletin for these devices after each.
+fn pass_days(world: &mut World, days: u64, devices: &[usize]) {
+    for _ in 0..days {
+        world.pass(DAY);
+        let bulletin = world.bank.bulletin(2 + (world.now() - START) / 60, world.now());
+        devices.iter().for_each(|device| world.publish(*device, vec![bulletin.clone()]));
+        world.pass(1);
+    }
+}
+
+/// Two carriers that hold a shop's receipt of a settled payment. The shop has no limit.
+fn market(village: u8) -> (World, [usize; 2]) {
+    let mut world = World::new();
+    let [payer, shop, one, other] = [(1, 1_000), (SHOP, 0), (3, 1_000), (4, 1_000)]
+        .map(|(seed, limit)| phone(&mut world, seed, limit, village));
+    let id = world.pay_at_stall(payer, shop, 100);
+    for carrier in [one, other] {
+        world.meet(shop, carrier, 5);
+        world.decide(carrier, 1, id, Outcome::Settled);
+        assert_eq!(receipts(&world, carrier), 1);
+    }
+    (world, [one, other])
+}
+
+#[test]
+fn receipt_and_guest_expire_and_do_not_return_after_a_restart() {
+    let (mut world, [carrier, neighbour]) = market(RAMPUR);
+    pass_days(&mut world, 3, &[carrier]);
+    assert_eq!(receipts(&world, carrier), 1);
+    pass_days(&mut world, 2, &[carrier]);
+    assert_eq!(receipts(&world, carrier), 0);
+    assert!(!world.known(carrier).contains(&author(SHOP)));
+
+    world.crash(carrier);
+    join(&mut world, carrier, RAMPUR);
+    world.meet(carrier, neighbour, 60);
+    assert_eq!((receipts(&world, carrier), receipts(&world, neighbour)), (0, 1));
+    assert!(!world.known(carrier).contains(&author(SHOP)));
+
+    pass_days(&mut world, 13, &[carrier]);
+    assert_eq!(world.devices[carrier].engine.replica().tombstones().len(), 0);
+    assert!(!world.devices[carrier].store.state.keys().any(|key| key.starts_with(b"tombstones/")));
+}
+
+#[test]
+fn nothing_expires_without_a_village_or_by_the_phones_own_clock() {
+    let (mut world, [carrier, _]) = market(0);
+    pass_days(&mut world, 5, &[carrier]);
+    assert_eq!(receipts(&world, carrier), 1);
+
+    let (mut world, [carrier, _]) = market(RAMPUR);
+    pass_days(&mut world, 1, &[carrier]);
+    pass_days(&mut world, 400, &[]);
+    world.crash(carrier);
+    join(&mut world, carrier, RAMPUR);
+    world.pass(60);
+    assert_eq!(receipts(&world, carrier), 1);
+}
+
+#[test]
+fn gateway_lists_a_receipt_until_its_bank_has_it_and_drops_it_after_thirty_days() {
+    let (mut world, [carrier, _]) = market(RAMPUR);
+    let gateway = world.add_filtering_gateway(1, FullSync::Listed);
+    world.publish(gateway, records(&world, SHOP, 0));
+    let restart = |world: &mut World| {
+        world.crash(gateway);
+        world.control(
+            gateway,
+            Control::Filter { bank: author(1).bank, full_sync: FullSync::Listed },
+        );
+        world.control(gateway, Control::KeepOutbox);
+        let device = &world.devices[gateway];
+        let mut keys = device.engine.unsubmitted_keys(&device.store);
+        keys.retain(|key| matches!(key, Key::Receipt(..)));
+        keys
+    };
+    assert_eq!(restart(&mut world), []);
+    world.call_bank(carrier, gateway);
+    let done = restart(&mut world);
+    assert_eq!(done.len(), 1);
+    world.control(gateway, Control::Submitted { done, deferred: Vec::new() });
+    assert_eq!(restart(&mut world), []);
+
+    pass_days(&mut world, 29, &[gateway]);
+    assert_eq!(receipts(&world, gateway), 1);
+    pass_days(&mut world, 7, &[gateway]);
+    assert_eq!(receipts(&world, gateway), 0);
+}
+
+#[test]
+fn gateway_stops_sending_a_visitors_grants_a_day_after_its_payment() {
+    let mut world = World::new();
+    let gateway = world.add_filtering_gateway(1, FullSync::Listed);
+    world.publish(gateway, [records(&world, 1, 1_000), records(&world, SHOP, 0)].concat());
+    let (visitor, shop) = (phone(&mut world, 1, 1_000, 9), phone(&mut world, SHOP, 0, RAMPUR));
+    let id = world.pay_at_stall(visitor, shop, 100);
+    world.connect_uplink(shop, gateway);
+    world.pass(5);
+    world.decide(gateway, 1, id, Outcome::Settled);
+    for (serial, hours, arrives) in [(2, 1, true), (3, 25, false)] {
+        world.pass(hours * 3_600);
+        world.publish(gateway, vec![world.grant(1, serial, 1_000)]);
+        world.run();
+        let key = Key::Grant(author(1), hundi_ledger::id::Serial(serial));
+        assert_eq!(world.devices[shop].store.items.contains_key(&key), arrives);
+    }
+}
+
+#[test]
+fn many_grants_lapse_in_pages_that_a_restart_continues() {
+    const CUSTOMERS: usize = 600;
+    let mut world = World::new();
+    let gateway = world.add_filtering_gateway(1, FullSync::Listed);
+    world.add_customers(gateway, 0..CUSTOMERS as u32, false);
+    let grants =
+        |world: &World| world.devices[gateway].store.items.keys().filter_map(Key::author).count();
+    world.pass(9 * DAY);
+    world.publish(gateway, vec![world.bank.bulletin(2, world.now())]);
+    assert!((CUSTOMERS + 1..2 * CUSTOMERS).contains(&grants(&world)));
+    let device = &mut world.devices[gateway];
+    let opening = device.store.opening(&world.bank, None, &device.config).unwrap();
+    assert!(
+        opening.finish(device.config.clone(), None, &device.store).unwrap().replica().is_lapsing()
+    );
+    world.pass(1);
+    assert_eq!(grants(&world), CUSTOMERS);
+}
+
+#[test]
+#[ignore = "long: a full village"]
+fn full_village_evicts_idle_authors_and_keeps_undecided_payments() {
+    let mut world = World::new();
+    let [payer, shop, carrier] = [1, SHOP, 3].map(|seed| phone(&mut world, seed, 1_000, RAMPUR));
+    world.pay_at_stall(payer, shop, 100);
+    world.add_customers(carrier, 0..VILLAGERS_MAX as u32 + 50, false);
+    world.connect(carrier, shop, Over::Link);
+    world.pass(10);
+    for device in [shop, carrier] {
+        assert_eq!(world.devices[device].engine.replica().authors().len(), VILLAGERS_MAX);
+        assert_eq!(world.entries_stored(device), 1);
+        assert!(
+            world.mesh_status(device).limits_reached.iter().any(|it| it.0 == "village_authors")
+        );
+    }
+}
