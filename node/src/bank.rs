@@ -38,6 +38,8 @@ const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// After this many polls, the owner is no longer at the counter, and only one in `SLOW_POLL` is sent.
 const FAST_POLLS: u64 = 300;
 const SLOW_POLL: u64 = 15;
+/// Seconds between requests for the account's village. An open wallet asks more often anyway.
+const VILLAGE_CHECK_S: u32 = 6 * 3_600;
 /// Village boxes that are dialled at once: more than a wallet remembers.
 const BOXES_MAX: usize = 16;
 /// File name of the cached groups module.
@@ -282,12 +284,23 @@ impl BankLink {
     }
 }
 
-/// Watches for sleep and clock changes, and polls for a pending confirmation.
+/// Watches for sleep and clock changes, polls for a pending confirmation, and keeps the daemon in
+/// the account's village.
 async fn poll(weak: Weak<BankLink>) {
-    let mut polls = 0_u64;
+    let (mut polls, mut village_checked) = (0_u64, None::<u32>);
     while let Some(link) = weak.upgrade() {
         link.resume();
-        let membership = &link.membership;
+        let (membership, now) = (&link.membership, link.daemon.clock().now_s());
+        let is_due = village_checked.is_none_or(|at| now.abs_diff(at) >= VILLAGE_CHECK_S);
+        if is_due && link.is_online() && membership.digits().is_none() {
+            // A refusal is not worth repeating, but a lost connection is.
+            let checked = membership.refresh_village().await;
+            village_checked = (checked.is_ok() || link.is_online()).then_some(now);
+        }
+        let village = membership.stored().village.and_then(|name| name.parse().ok());
+        if link.daemon.follow_village(village).await.is_err() {
+            return;
+        }
         if link.is_online() && membership.digits().is_some() {
             polls += 1;
             let is_due = polls < FAST_POLLS || polls.is_multiple_of(SLOW_POLL);

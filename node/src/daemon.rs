@@ -15,6 +15,7 @@ mod shelf;
 mod uplinks;
 
 use crate::store::{CommitError, IndexState, OpenError, ReadError, Store, StoreOptions};
+use crate::village::VillageName;
 use bluetooth::AdvertisedSession;
 use driver::{Driver, Request};
 use futures::{Sink, Stream};
@@ -37,7 +38,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use thiserror::Error;
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::{Mutex, mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
 
 pub use bluetooth::{Adapter, Bluetooth, Invitation, NoBluetooth, SEARCH_S};
@@ -153,6 +154,8 @@ pub struct Daemon {
     clock: Clock,
     is_box: bool,
     counters: Arc<driver::Counters>,
+    /// The node's village, and whether its owner chose it.
+    village: Arc<Mutex<(Option<VillageName>, bool)>>,
     pub(crate) uplinks: Uplinks,
 }
 
@@ -228,8 +231,18 @@ impl Daemon {
         let driver = driver.with_clock(clock.clone());
         let (uplinks, counters) = (driver.uplinks.clone(), Arc::clone(&driver.counters));
         let task = tokio::spawn(driver.run(controls, events, air, pages, inbox));
-        let daemon =
-            Self { requests, transport, sockets, adapter, clock, is_box, counters, uplinks };
+        let village = Arc::default();
+        let daemon = Self {
+            requests,
+            transport,
+            sockets,
+            adapter,
+            clock,
+            is_box,
+            counters,
+            village,
+            uplinks,
+        };
         Ok((daemon, Listener { events: listener, missed }, task))
     }
 
@@ -262,6 +275,26 @@ impl Daemon {
         self.requests.send(Request::Control(control)).await.map_err(|_| Stopped)
     }
 
+    /// Joins a village, whichever one the device's bank names.
+    ///
+    /// # Errors
+    /// When the daemon has stopped.
+    pub async fn join_village(&self, name: VillageName) -> Result<(), Stopped> {
+        let (mut village, id) = (self.village.lock().await, Some(name.id()));
+        *village = (Some(name), true);
+        self.control(Control::Village { id }).await
+    }
+
+    /// Joins the village that the bank names, unless the owner chose one.
+    pub(crate) async fn follow_village(&self, name: Option<VillageName>) -> Result<(), Stopped> {
+        let (current, is_chosen) = &mut *self.village.lock().await;
+        if *is_chosen || *current == name {
+            return Ok(());
+        }
+        *current = name;
+        self.control(Control::Village { id: current.as_ref().map(VillageName::id) }).await
+    }
+
     /// The alerts held, and the limits that the engine and the transports have reached.
     ///
     /// # Errors
@@ -273,6 +306,7 @@ impl Daemon {
         });
         let (mut health, (alerts, of_engine)) = (MeshHealth::default(), query.await?);
         health.alerts = alerts;
+        health.village = self.village.lock().await.0.as_ref().map(ToString::to_string);
         let own = [
             ("send_queue", &self.counters.send_queue),
             ("gossip_pending", &self.counters.gossip),

@@ -26,6 +26,7 @@ pub mod runtime;
 pub mod serve;
 pub mod store;
 pub mod telemetry;
+pub mod village;
 pub mod websocket;
 
 /// The engine, for whoever drives a node as part of something larger: the gateway.

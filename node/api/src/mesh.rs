@@ -114,6 +114,9 @@ pub struct MeshHealth {
     pub alerts: Alerts,
     /// How often each limit was reached since the start, by name. Zero counts are omitted.
     pub limits_reached: BTreeMap<String, u64>,
+    /// The village whose records the node exchanges by radio. Absent if it has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub village: Option<String>,
 }
 
 /// Whether the current network costs money.

@@ -37,6 +37,9 @@ pub(super) struct Stored {
     vouchers: BTreeMap<String, String>,
     #[serde(default)]
     pub(super) data_plan: DataPlan,
+    /// The name of the account's village.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) village: Option<String>,
 }
 
 impl Stored {
@@ -83,6 +86,7 @@ impl Membership {
             page_port: None,
             vouchers: BTreeMap::new(),
             data_plan: DataPlan::default(),
+            village: None,
         });
         client.origin().clone_into(&mut stored.enrolment.origin);
         let ahead_s = stored.clock_ahead_ms / 1_000;
@@ -213,15 +217,29 @@ impl Membership {
     pub(super) async fn request(&self, route: &str, body: &Value) -> Result<Value, RelayedProblem> {
         let request = || online::request(route, body, |about| self.sign(about));
         let offset = self.stored().clock_ahead_ms;
-        let response = self.client.relay(request()?).await;
+        let mut response: Result<Value, _> = self.client.relay(request()?).await;
         // A signature looks expired if the owner has just changed the clock.
         if response.as_ref().is_err_and(|it| it.problem.status == 401)
             && self.sync_clock().await.is_ok()
             && self.stored().clock_ahead_ms != offset
         {
-            return self.client.relay(request()?).await;
+            response = self.client.relay(request()?).await;
+        }
+        if let (Ok(account), "/v1/account") = (&response, route) {
+            let village = account["village"].as_str().map(str::to_owned);
+            if village != self.stored().village
+                && let Err(problem) = self.update(|stored| stored.village = village)
+            {
+                tracing::warn!(problem.detail, "cannot store the account's village");
+            }
         }
         response
+    }
+
+    /// Asks the bank for the account's village, with the smallest response that names it.
+    pub(super) async fn refresh_village(&self) -> Result<(), RelayedProblem> {
+        let body = json!({ "about": format!("credits_since={}", u32::MAX) });
+        self.request("/v1/account", &body).await.map(drop)
     }
 }
 

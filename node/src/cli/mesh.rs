@@ -59,6 +59,7 @@ pub(super) fn status(client: &Client) -> Result<Report, Failure> {
             "the list of stopped phones is incomplete: connect to the bank or a neighbour".into()
         }
     };
+    shown.extend(mesh.village.iter().map(|name| paragraph("village   ", name)));
     shown += &(paragraph("alerts    ", &alerts) + &limits_reached(&mesh.limits_reached));
     shown += &match &status.bluetooth {
         None => String::new(),

@@ -9,6 +9,7 @@ use hundi_node::daemon::{Config, Daemon, Platform, StartError};
 use hundi_node::device;
 use hundi_node::home::Home;
 use hundi_node::near;
+use hundi_node::village::VillageName;
 use serde_json::json;
 use std::net::SocketAddr;
 use tokio::net::TcpListener;
@@ -22,6 +23,10 @@ pub(super) struct RunArgs {
     /// double-spend proofs are always stored.
     #[arg(long, value_name = "N", default_value_t = 0, value_parser = clap::value_parser!(u8).range(0..=16))]
     scope_bits: u8,
+    /// Exchange records by radio only within this village (default: the account's village, if the
+    /// bank has set one).
+    #[arg(long, value_name = "NAME", env = "HUNDI_VILLAGE")]
+    village: Option<VillageName>,
     /// Run as a village box, serving phone wallets on this local network address (0.0.0.0 for all
     /// interfaces). Phones connect to port 4250.
     #[arg(long, value_name = "ADDRESS", conflicts_with = "scope_bits", value_parser = near::parse_near)]
@@ -45,7 +50,7 @@ pub(super) fn run(home: &Home, args: RunArgs) -> Result<Report, Failure> {
 }
 
 async fn serve(home: &Home, args: RunArgs) -> Result<Report, Failure> {
-    let RunArgs { network: args, scope_bits, near, near_anybody, framed_by } = args;
+    let RunArgs { network: args, scope_bits, village, near, near_anybody, framed_by } = args;
     let keys = device::keys(home)?;
     let identity = api::Identity { author: keys.author, sealing: keys.sealing.public(), near };
     let network = home.network()?;
@@ -77,6 +82,9 @@ async fn serve(home: &Home, args: RunArgs) -> Result<Report, Failure> {
     let clock = membership.as_ref().map(Membership::clock).unwrap_or_default();
     let started = Daemon::start_on(config, Platform { clock, ..Platform::default() }).await;
     let (daemon, _unheard, task) = started.map_err(start_failure)?;
+    if let Some(name) = village {
+        daemon.join_village(name).await.map_err(Failure::lacks)?;
+    }
     if let Some(membership) = membership.as_ref().filter(|it| it.page_port().is_none()) {
         membership.set_page_port(address.port()).map_err(super::join::failure)?;
     }

@@ -2,6 +2,7 @@
 //! in order, deferring those that depend on a write until it is durable.
 
 mod bluetooth;
+mod verify;
 
 use super::bluetooth::{AdvertisedSession, BleCommand, Tasks};
 use super::gossip::{self, Gossip};
@@ -48,6 +49,8 @@ const EVENTS_AT_ONCE: usize = 128;
 /// How often a disk without room is looked at.
 const ROOM_EVERY: Duration = Duration::from_secs(1);
 
+/// How long a disk with room is not looked at again.
+const ROOM_LASTS: Duration = Duration::from_millis(10);
 /// The link on which whatever was read by camera comes: no transport has it.
 const BY_CODE: LinkId = LinkId(u64::MAX);
 
@@ -96,6 +99,7 @@ pub(super) struct Driver {
     overlay: Overlay,
     store: Arc<Store>,
     free_bytes_min: u64,
+    had_room_at: Option<Instant>,
     links: Links,
     pub(super) uplinks: Uplinks,
     pub(super) counters: Arc<Counters>,
@@ -144,6 +148,7 @@ impl Driver {
             overlay: Overlay::new(Arc::clone(&store)),
             store,
             free_bytes_min,
+            had_room_at: None,
             links: Links::new(transports),
             uplinks: Uplinks::default(),
             counters: Arc::default(),
@@ -204,9 +209,8 @@ impl Driver {
         self.input(Input::Tick).await;
         while self.ended.is_none() {
             self.keep_air();
-            let free = disk::free_bytes(self.store.dir());
             // What comes meanwhile waits in the links, and then with whoever sends it.
-            let hears = free.is_none_or(|free| free >= self.free_bytes_min);
+            let hears = self.has_room();
             let wait = Duration::from_secs(self.air_due_s().unwrap_or(60).min(60));
             let later = Instant::now() + if hears { wait } else { ROOM_EVERY };
             let wake = self.wake_at.filter(|_| hears).map_or(later, |at| at.min(later));
@@ -270,15 +274,23 @@ impl Driver {
         Ok(())
     }
 
+    /// Whether the store's disk has room for what peers send.
+    fn has_room(&mut self) -> bool {
+        if self.had_room_at.is_none_or(|at| at.elapsed() >= ROOM_LASTS) {
+            let free = disk::free_bytes(self.store.dir());
+            self.had_room_at =
+                free.is_none_or(|free| free >= self.free_bytes_min).then(Instant::now);
+        }
+        self.had_room_at.is_some()
+    }
+
     async fn request(&mut self, request: Request) {
         // Whoever asked may be gone: then nobody needs the answer.
         match request {
             Request::Command { command, reply } => {
-                if let (Command::Publish(ask::Publish { items }), Ok(entropy)) =
-                    (&*command, fresh_entropy())
-                {
+                if let Command::Publish(ask::Publish { items }) = &*command {
                     let items = items.iter().map(Vec::as_slice);
-                    self.engine.foresee(entropy, items, &self.overlay);
+                    self.verify_ahead(self.engine.upcoming_signatures(items, &self.overlay)).await;
                 }
                 self.commands += 1;
                 self.answers.insert(self.commands, reply);
@@ -329,9 +341,7 @@ impl Driver {
             libp2p::Event::Gossip { bytes, .. } => Some(bytes.as_slice()),
             _ => None,
         });
-        if let Ok(entropy) = fresh_entropy() {
-            self.engine.foresee(entropy, items, &self.overlay);
-        }
+        self.verify_ahead(self.engine.upcoming_signatures(items, &self.overlay)).await;
         for event in events {
             self.event(event).await;
         }
@@ -356,11 +366,15 @@ impl Driver {
                 let link = Carrier::Libp2p.number(link);
                 self.input(Input::Message { link, bytes }).await;
             }
-            // A gateway forwards no gossip, and answers whoever hands in an entry.
-            libp2p::Event::Gossip { message, bytes, link: Some(link) } if self.filters => {
+            // Gossip would bypass a gateway's filter and a village's boundary.
+            libp2p::Event::Gossip { message, bytes, link: Some(link) }
+                if !self.engine.gossips() =>
+            {
                 self.gossip(Gossip::Validate(message, libp2p::Acceptance::Ignore));
                 let (link, bytes) = (Carrier::Libp2p.number(link), [&[TAG_ITEM], &*bytes].concat());
-                self.input(Input::Message { link, bytes }).await;
+                if !self.engine.is_foreign(link) {
+                    self.input(Input::Message { link, bytes }).await;
+                }
             }
             libp2p::Event::Gossip { message, bytes, .. } => {
                 if self.waiting.len() >= GOSSIP_WAITING_MAX {
@@ -391,9 +405,7 @@ impl Driver {
             LinkEvent::Message { bytes, .. } => bytes.strip_prefix(&[TAG_ITEM]),
             _ => None,
         });
-        if let Ok(entropy) = fresh_entropy() {
-            self.engine.foresee(entropy, items, &self.overlay);
-        }
+        self.verify_ahead(self.engine.upcoming_signatures(items, &self.overlay)).await;
         for event in events {
             match event {
                 LinkEvent::Up(info) => {

@@ -149,8 +149,16 @@ where
             };
             let Some(message) = message else { return CloseReason::Stopped };
             let frame = lock(end).message(&message);
-            if let Some(reason) = say(sink, frame).await {
-                return reason;
+            let Some(frame) = frame else { return CloseReason::Exhausted };
+            // Messages that are queued together share a system call.
+            let failed = if messages.is_empty() {
+                sink.send(frame).await.is_err()
+            } else {
+                sink.feed(frame).await.is_err()
+            };
+            if failed {
+                // The reader knows why, and has what came before.
+                return pending().await;
             }
         }
     };

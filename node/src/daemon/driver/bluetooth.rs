@@ -1,7 +1,7 @@
 //! Bluetooth handling in the event loop: processes transport events, advertises one payment
 //! request's session and delivers payments to nearby payees.
 
-use super::{Action, Driver, fresh_entropy};
+use super::{Action, Driver};
 use crate::daemon::bluetooth::{Adapter, AdvertisedSession, BleCommand, SyncSummary, Tasks};
 use crate::daemon::links::Carrier;
 use hundi_engine::{Input, LinkId, LinkKind};
@@ -66,7 +66,10 @@ impl Driver {
     /// Says what this node holds now, and takes a session off the air when its time is over.
     pub(super) fn keep_air(&mut self) {
         let Some(air) = &mut self.air else { return };
-        let now = SyncSummary { held: self.engine.digest().0, awaits: self.engine.awaits_answer() };
+        let now = SyncSummary {
+            held: self.engine.advertised_digest().0,
+            awaits: self.engine.awaits_answer(),
+        };
         air.tasks.holding.send_if_modified(|told| std::mem::replace(told, now) != now);
         let Some(shown) = &mut air.shown else { return };
         let now = self.clock.now_s();
@@ -87,9 +90,7 @@ impl Driver {
             ble::Event::Link(LinkEvent::Message { bytes, .. }) => bytes.strip_prefix(&[TAG_ITEM]),
             _ => None,
         });
-        if let Ok(entropy) = fresh_entropy() {
-            self.engine.foresee(entropy, items, &self.overlay);
-        }
+        self.verify_ahead(self.engine.upcoming_signatures(items, &self.overlay)).await;
         for event in events {
             self.air_event(event).await;
         }

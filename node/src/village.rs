@@ -1,0 +1,84 @@
+//! Village names. Nodes with the same name share their records by radio, whichever bank they belong
+//! to, so two spellings that people read alike must give the same id.
+
+use std::fmt;
+use std::str::FromStr;
+use thiserror::Error;
+use unicode_normalization::UnicodeNormalization;
+
+/// Characters of the longest name.
+const CHARS_MAX: usize = 64;
+
+/// A village's name, as it was typed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct VillageName(String);
+
+/// The text cannot name a village.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
+#[error("a village's name is one line of at most {CHARS_MAX} characters, with a letter or digit")]
+#[non_exhaustive]
+pub struct VillageNameError;
+
+impl VillageName {
+    /// The name in lower case and Unicode NFKC, without joiners.
+    pub fn canonical(&self) -> String {
+        let visible = self.0.chars().filter(|it| !matches!(it, '\u{200c}' | '\u{200d}'));
+        visible.nfkc().flat_map(char::to_lowercase).collect()
+    }
+
+    /// The id that nodes exchange.
+    pub fn id(&self) -> [u8; 8] {
+        let hash = blake3::derive_key("hundi v1 village", self.canonical().as_bytes());
+        std::array::from_fn(|at| hash[at])
+    }
+}
+
+impl FromStr for VillageName {
+    type Err = VillageNameError;
+
+    /// Collapses white space, and drops the invisible marks that pasted text brings along.
+    fn from_str(text: &str) -> Result<Self, VillageNameError> {
+        let is_mark = |it| {
+            matches!(it, '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}')
+                || matches!(it, '\u{ad}' | '\u{2060}'..='\u{2069}' | '\u{feff}')
+        };
+        let name = text.replace(is_mark, "").split_whitespace().collect::<Vec<_>>().join(" ");
+        let is_valid = name.chars().count() <= CHARS_MAX
+            && name.contains(char::is_alphanumeric)
+            && !name.contains(char::is_control);
+        is_valid.then_some(Self(name)).ok_or(VillageNameError)
+    }
+}
+
+impl fmt::Display for VillageName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn id(text: &str) -> [u8; 8] {
+        text.parse::<VillageName>().unwrap().id()
+    }
+
+    #[test]
+    fn spellings_that_read_alike_name_one_village() {
+        for text in ["rampur khurd", " RAMPUR\u{a0} Khurd\r\n", "\u{feff}\u{200e}Rampur Khurd"] {
+            assert_eq!(id(text), id("Rampur Khurd"), "{text:?}");
+        }
+        // One letter with a nukta, or two; with a joiner, or without.
+        assert_eq!(id("\u{95b}ीरकपुर"), id("ज\u{93c}ीरकपुर"));
+        assert_eq!(id("बस्\u{200d}ती"), id("बस्ती"));
+        assert_ne!(id("Rampur"), id("Rampur Khurd"));
+    }
+
+    #[test]
+    fn text_that_names_nothing_is_refused() {
+        for text in ["", " ", "..", "a\0b", &"x".repeat(CHARS_MAX + 1)] {
+            assert_eq!(text.parse::<VillageName>(), Err(VillageNameError), "{text:?}");
+        }
+    }
+}
