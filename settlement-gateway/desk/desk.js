@@ -32,6 +32,7 @@ import { Programs } from "/desk/screens/programs.js";
 import { Off, Switches } from "/desk/screens/switches.js";
 import { Till, Tills } from "/desk/screens/tills.js";
 import { Today } from "/desk/screens/today.js";
+import { Village, Villages } from "/desk/screens/villages.js";
 import { Sheet, Vouchers } from "/desk/screens/vouchers.js";
 import { useTasks } from "/desk/tasks.js";
 import { say } from "/desk/words.js";
@@ -42,9 +43,9 @@ const SCREENS = {
   today: [Today], customers: [Customers, Customer], devices: [Device, Device], payments: [Payment, Payment], deeds: [Deeds, Deed],
   do: [Form, Form], reviews: [Reviews, Review], books: [Books, Books], invitations: [Invitations], applications: [Applications], limits: [Limits], staff: [Staff], me: [Me],
   tills: [Tills, Till], journal: [Journal], calls: [Calls], figures: [Figures], switches: [Switches], rules: [Rules], programs: [Programs], vouchers: [Vouchers, Sheet],
-  rails: [Rails], external: [Rails, ExternalPayment],
+  rails: [Rails], external: [Rails, ExternalPayment], villages: [Villages, Village],
 };
-const MENU = ["today", "customers", "tills", "calls", "applications", "invitations", "limits", "vouchers", "reviews", "rails", "deeds", "journal", "books", "figures", "rules", "switches"];
+const MENU = ["today", "customers", "tills", "calls", "applications", "invitations", "limits", "villages", "vouchers", "reviews", "rails", "deeds", "journal", "books", "figures", "rules", "switches"];
 /** What `hundi history` and the phones show of a payment. */
 const PAYMENT = /^(?:\s*[0-9a-f]){64}$/i;
 /** What stands on a voucher. */

@@ -1,7 +1,7 @@
 // Who a customer is, and changing that.
 
 import { html, useState } from "/page/vendor/preact.js";
-import { at } from "/desk/address.js";
+import { at, to } from "/desk/address.js";
 import { useData, useDraft } from "/desk/data.js";
 import { Field } from "/desk/fields.js";
 import { request } from "/desk/kinds.js";
@@ -45,11 +45,12 @@ export function Details({ owner, me }) {
   const shown = (name, text) => (name === "born" ? birthday(text) : html`<span class="written">${text}</span>`);
   const facts = (known) => html`<div class="narrow"><${Facts} of=${[
       ...FIELDS.map((name) => [say(`field-${name}`), known[name] ? shown(name, known[name]) : html`<span class="soft">${say("not-known")}</span>`]),
+      [say("field-village"), village?.village && html`<a href=${to(["villages", village.village])}>${village.village}</a>`],
       [say("village"), village?.box && say("village-is", village)], [say("long-number"), html`<${Exact} text=${account} copies />`],
     ]} />${known.own_changes?.map(({ at: time, what, was }) => html`<p class="soft small"><${Moment} at=${time} />: ${say("own-change", { what: say(`field-${what}`), was: was || say("not-known") })}</p>`)}</div>
     <p class="buttons">${!onlyReads() && html`<button class="do" onClick=${() => open(true)}>${say("deed-accounts-details")}</button>`}
       <${Offer} kind="accounts-merge" account=${account} />
-      ${owner.closed ? html`<${Offer} kind="accounts-erase" account=${account} />` : html`<${Offer} kind="accounts-village" account=${account} ...${village?.box && village} />`}</p>`;
+      ${owner.closed ? html`<${Offer} kind="accounts-erase" account=${account} />` : html`<${Offer} kind="accounts-village" account=${account} ...${(village?.box || village?.village) && village} />`}</p>`;
   return html`${deed && html`<${Result} deed=${deed} changed=${setDeed} />`}
     ${given(asked, (known) => (isOpen ? html`<${Change} account=${account} known=${known} me=${me} done=${done} />` : facts(known)))}`;
 }

@@ -14,7 +14,7 @@ export const CHOICES = {
 const TICKS = ["show_name", "same_person", "credit", "bearer"];
 const CUSTOMERS = ["to", "account", "other"];
 /** What may be left empty: without a label a device has none any more, and not all cash has a slip. */
-const OPTIONAL = ["label", "memo", "slip", "cap_minor", "guarantee_minor", "lost", "email", "box", "payments", "days", "payment", "place", "mcc", "guardian", "last_day"];
+const OPTIONAL = ["label", "memo", "slip", "cap_minor", "guarantee_minor", "lost", "email", "village", "box", "payments", "days", "payment", "place", "mcc", "guardian", "last_day"];
 const NUMBERS = ["tier", "lost", "payments", "days", "threshold", "until", "above", "count"];
 /** What is there before somebody types; times are in days. */
 const USUAL = { show_name: true, expires_s: "1", claim_s: "7", group: "everybody" };
@@ -53,8 +53,8 @@ export function valueOf(name, typed, currency, all = {}) {
       if (!/^\d+(,\d{2,3})*,\d{3}$|^\d*\.?\d+$/.test(typed.trim())) throw new Wrong(name, say("type-number"));
       return Number(typed.replaceAll(",", ""));
     }
-    // A label is taken away by an empty one, anything else by none.
-    return typed.trim() || (name === "label" ? "" : undefined);
+    // A label or a village is taken away by an empty one, anything else by none.
+    return typed.trim() || (name === "label" || name === "village" ? "" : undefined);
   }
   // Whoever pays nothing in leaves that out.
   if (!typed.trim() && name === "fund_minor") return 0;

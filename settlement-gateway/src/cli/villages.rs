@@ -1,21 +1,26 @@
-//! The `village` command, for customers who are rarely online. It lets their phones pay offline
-//! more often and for longer, and assigns a box: a nearby computer that stores and forwards
-//! payments.
+//! The `village` command, for customers who are rarely online. It assigns their village and its box
+//! (a nearby computer that stores and forwards payments), and lets their phones pay offline more
+//! often and for longer.
 
 use super::account_arg;
 use super::why::AuditReason;
 use clap::Args;
 use hundi_gateway::dto::accounts::Account;
-use hundi_gateway::dto::villages::{SetVillage, Village};
+use hundi_gateway::dto::villages::{SetVillageWithName, Village};
 use hundi_node::client::Client;
 use hundi_node::command_line::{Failure, Report};
-use serde_json::{Map, json};
+use hundi_node::village::VillageName;
+use serde::Deserialize;
+use serde_json::{Map, Value, json};
 
 #[derive(Debug, Args)]
 pub(crate) struct VillageArgs {
     /// Account numbers. Without other options, shows their offline payment settings.
     #[arg(required = true, value_name = "ACCOUNT", value_parser = account_arg::parse)]
     accounts: Vec<String>,
+    /// Name of the village. Its phones exchange records by radio only with each other.
+    #[arg(long, value_name = "NAME")]
+    name: Option<VillageName>,
     /// Name of the nearby computer that stores and forwards the phones' payments, as printed by
     /// `hundi box`.
     #[arg(long = "box", value_name = "NAME")]
@@ -26,8 +31,8 @@ pub(crate) struct VillageArgs {
     /// Days for which each phone's offline limit stays valid: 3 to 10.
     #[arg(long, value_name = "N")]
     days: Option<u8>,
-    /// Reset the accounts' `--box`, `--payments` and `--days` settings to the defaults.
-    #[arg(long, conflicts_with_all = ["near", "payments", "days"])]
+    /// Take the accounts out of their village, and reset `--box`, `--payments` and `--days`.
+    #[arg(long, conflicts_with_all = ["name", "near", "payments", "days"])]
     leave: bool,
     #[command(flatten)]
     why: AuditReason,
@@ -37,26 +42,34 @@ pub(super) fn execute(client: &Client, args: &VillageArgs) -> Result<Report, Fai
     // Look up all accounts first, so that one invalid number leaves them all unchanged.
     let find = |account| client.get::<Account>(&format!("/v1/accounts/{account}"));
     let accounts = args.accounts.iter().map(find).collect::<Result<Vec<_>, _>>()?;
-    let changes = args.leave || args.near.is_some() || args.payments.or(args.days).is_some();
+    let sets_terms = args.leave || args.payments.or(args.days).is_some();
+    let moves = args.leave || args.name.is_some();
     let (mut shown, mut all) = (String::new(), Map::new());
     for Account { account, name, .. } in accounts {
         let path = format!("/v1/accounts/{account}/village");
-        let mut village: Village = client.get(&path)?;
-        if changes {
-            let set = SetVillage {
-                near: args.near.clone().or(village.near),
-                payments: args.payments.or(Some(village.payments)),
-                days: args.days.or(Some(village.days)),
-            };
-            let set = if args.leave { SetVillage::default() } else { set };
-            village = args.why.attach_to(client).post(&path, &set)?;
+        let mut settings: Value = client.get(&path)?;
+        let read = |settings: &Value| Village::deserialize(settings).map_err(Failure::lacks);
+        if sets_terms || moves || args.near.is_some() {
+            let (current, mut set) = (read(&settings)?, SetVillageWithName::default());
+            set.village = moves.then(|| args.name.iter().map(ToString::to_string).collect());
+            if !args.leave {
+                set.near = args.near.clone().or(current.near);
+                set.payments = args.payments.or(Some(current.payments));
+                set.days = args.days.or(Some(current.days));
+            }
+            settings = args.why.attach_to(client).post(&path, &set)?;
         }
-        let Village { near, payments, days } = &village;
-        let near = near.as_ref().map_or("no box".to_owned(), |name| format!("box {name}"));
-        shown += &format!("{name}\n  {near}, {payments} payments, {days} days\n");
-        all.insert(account, json!(village));
+        let Village { near, payments, days } = read(&settings)?;
+        let village =
+            settings["village"].as_str().map_or_else(String::new, |it| format!("  village {it}\n"));
+        let near = near.map_or("no box".to_owned(), |name| format!("box {name}"));
+        shown += &format!("{name}\n{village}  {near}, {payments} payments, {days} days\n");
+        all.insert(account, settings);
     }
-    if changes {
+    if moves {
+        shown += "Each phone learns its village when it is next online.\n";
+    }
+    if sets_terms {
         shown += "Payments and days apply from each phone's next renewal, within about a day.\n";
     }
     Ok(Report::new(shown, json!({ "accounts": all })))

@@ -37,3 +37,84 @@ pub struct Village {
     /// The number of days for which a phone may pay offline before the bank must renew its limit.
     pub days: u8,
 }
+
+/// A request to set an account's village, its box and its offline allowance.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = SetVillage)]
+#[non_exhaustive]
+pub struct SetVillageWithName {
+    /// The village's name. Phones exchange records by radio only within their village. If omitted,
+    /// the account stays in its village; an empty name takes it out.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub village: Option<String>,
+    /// The name of the computer that collects the village's offline payments, as printed by `hundi
+    /// box`. If omitted, the account has none.
+    #[serde(rename = "box")]
+    pub near: Option<String>,
+    /// The maximum number of unsettled offline payments per phone, from 10 (the default) to 60.
+    pub payments: Option<u8>,
+    /// The number of days for which a phone may pay offline before the bank must renew its limit,
+    /// from 3 (the default) to 10.
+    pub days: Option<u8>,
+}
+
+/// The village that an account belongs to.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub(crate) struct Residence {
+    /// The village's name. Absent if the account has none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) village: Option<String>,
+}
+
+/// A page of villages, by name.
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Villages {
+    pub(crate) villages: Vec<VillageSummary>,
+    /// The `after` of the next page, if there is one.
+    pub(crate) next: Option<String>,
+}
+
+/// What the bank knows about a village's phones.
+#[derive(Debug, Default, Serialize, ToSchema)]
+pub(crate) struct VillageSummary {
+    pub(crate) name: String,
+    pub(crate) accounts: u64,
+    pub(crate) phones: u64,
+    /// When a payment or a limit request of one of its phones last reached the bank, by any route,
+    /// in Unix seconds.
+    pub(crate) last_contact: Option<u64>,
+    /// Payments that the bank has received and not settled, such as those under review.
+    pub(crate) unsettled: u64,
+    /// Payments or limit requests that have not arrived, although later ones of the same phone have.
+    pub(crate) missing: u64,
+    /// Phones whose offline limit expires within a day.
+    pub(crate) expiring: u64,
+    /// Phones whose offline limit has expired, while claims under it still run.
+    pub(crate) expired: u64,
+}
+
+/// A village, and its phones that need attention.
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct VillageDetail {
+    pub(crate) village: VillageSummary,
+    /// The phones with unsettled or missing payments, then the others by the expiry of their limit.
+    pub(crate) phones: Vec<VillagePhone>,
+    /// How many more such phones there are.
+    pub(crate) more: u64,
+}
+
+/// A phone with unsettled or missing payments, or with a limit that expires or has expired.
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct VillagePhone {
+    pub(crate) author: String,
+    pub(crate) account: String,
+    /// The account's name.
+    pub(crate) name: Option<String>,
+    pub(crate) unsettled: u64,
+    pub(crate) missing: u64,
+    /// When its offline limit expires, in Unix seconds.
+    pub(crate) limit_until: Option<u64>,
+    /// Whether that time has passed.
+    pub(crate) expired: bool,
+}

@@ -1,7 +1,7 @@
-//! Villages with a box: couriers' parcels, and what the bank sets for the accounts there.
+//! Villages: couriers' parcels, what the bank sets for the accounts there, and what its staff see.
 
 use crate::client::Api;
-use crate::gateway::{Running, audited, balance, init, open};
+use crate::gateway::{DAY, Running, advance, audited, balance, init, open};
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::item::Item;
 use hundi_node::container;
@@ -95,6 +95,105 @@ async fn the_bank_tells_phones_of_their_box_and_grants_them_more_days() {
             - question(&people, &asha, "")["at"].as_u64().unwrap();
         assert_eq!(left.div_ceil(86_400), 7, "{newest}");
         assert_eq!(bank.ok(&path, &json!({})), usual);
+    });
+    asked.await;
+    gateway.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn account_joins_a_village_in_any_spelling_and_its_phone_is_told() {
+    let dir = tempfile::tempdir().unwrap();
+    let (gateway, people) = Running::start_for_people(&init(&dir.path().join("bank"))).await;
+    let asked = gateway.with(move |bank| {
+        let [(asha, first), (_, second)] =
+            [("Asha", 11), ("Ravi", 12)].map(|(name, seed)| open(bank, name, seed, 500, 100));
+        let [first, second] = [first, second].map(|it| format!("/v1/accounts/{it}/village"));
+        let told = || people.ok("/v1/account", &question(&people, &asha, ""))["village"].clone();
+        assert_eq!((told(), &bank.read("/v1/villages")["villages"]), (Value::Null, &json!([])));
+        for wrong in ["..", "a\u{0}b", &"x".repeat(65)] {
+            let (status, problem) = bank.post(&first, &json!({ "village": wrong, "days": 9 }));
+            assert_eq!((status, &bank.read(&first)["days"]), (400, &json!(3)), "{problem}");
+        }
+
+        bank.ok(&second, &json!({ "village": "Rampur / पूर्व" }));
+        assert_eq!(
+            bank.ok(&first, &json!({ "village": " RAMPUR  / पूर्व\n" }))["village"],
+            "Rampur / पूर्व"
+        );
+        // A client from before villages does not move the account.
+        bank.ok(&first, &json!({ "days": 5 }));
+        assert_eq!(told(), "Rampur / पूर्व");
+        let path = "/v1/villages/rampur%20%2F%20%E0%A4%AA%E0%A5%82%E0%A4%B0%E0%A5%8D%E0%A4%B5";
+        assert_eq!(bank.read(path)["village"]["accounts"], 2);
+
+        bank.ok(&first, &json!({ "village": "" }));
+        assert_eq!((told(), &bank.read(path)["village"]["accounts"]), (Value::Null, &json!(1)));
+        assert_eq!(bank.get("/v1/villages/Sitapur").0, 404);
+    });
+    asked.await;
+    gateway.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn staff_see_each_villages_last_contact_open_payments_and_expiring_limits() {
+    let dir = tempfile::tempdir().unwrap();
+    let gateway = Running::start(&init(&dir.path().join("bank"))).await;
+    let asked = gateway.with(move |bank| {
+        let [mut asha, ravi, _] =
+            [("Asha", 11, "Rampur"), ("Ravi", 12, "Rampur"), ("Meera", 13, "Amla")].map(
+                |(name, seed, village)| {
+                    let (person, account) = open(bank, name, seed, 5_000, 4_000);
+                    bank.ok(
+                        &format!("/v1/accounts/{account}/village"),
+                        &json!({ "village": village }),
+                    );
+                    person
+                },
+            );
+        let expiry =
+            |bank: &Api| bank.read("/v1/villages/Amla")["phones"][0]["limit_until"].as_u64();
+        let [first, _withheld, third] = [100, 200, 300].map(|minor| asha.pay(&ravi, minor));
+        bank.submit(&[first.item, third.item]);
+        let villages = bank.read("/v1/villages")["villages"].clone();
+        let [amla, rampur] = [&villages[0], &villages[1]];
+        assert_eq!((&amla["name"], &amla["last_contact"]), (&json!("Amla"), &Value::Null));
+        assert!(rampur["last_contact"].is_u64(), "{rampur}");
+        assert_eq!((&rampur["phones"], &rampur["missing"]), (&json!(2), &json!(1)), "{rampur}");
+        assert_eq!(bank.read("/v1/villages/Rampur")["phones"][0]["name"], "Asha");
+
+        let counts = || {
+            let village = bank.read("/v1/villages/Amla")["village"].clone();
+            ["expiring", "expired"].map(|count| village[count].as_u64().unwrap())
+        };
+        while expiry(bank).is_none() {
+            assert_eq!(counts(), [0, 0]);
+            advance(bank, DAY / 2);
+        }
+        assert_eq!(counts(), [1, 0]);
+        advance(bank, DAY + 1);
+        assert_eq!(counts(), [0, 1]);
+        assert_eq!(
+            bank.read("/v1/villages/Rampur")["village"]["last_contact"],
+            rampur["last_contact"]
+        );
+    });
+    asked.await;
+    gateway.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn villages_are_listed_in_pages() {
+    let dir = tempfile::tempdir().unwrap();
+    let gateway = Running::start(&init(&dir.path().join("bank"))).await;
+    let asked = gateway.with(move |bank| {
+        for number in 10..37 {
+            let opened = bank.ok("/v1/accounts", &json!({ "name": "Asha", "currency": "INR" }));
+            let path = format!("/v1/accounts/{}/village", opened["account"].as_str().unwrap());
+            bank.ok(&path, &json!({ "village": format!("V{number}") }));
+        }
+        assert_eq!(bank.read("/v1/villages")["next"], "V34");
+        let rest = bank.read("/v1/villages?after=V34");
+        assert_eq!((&rest["villages"][1]["name"], &rest["next"]), (&json!("V36"), &Value::Null));
     });
     asked.await;
     gateway.stop().await;

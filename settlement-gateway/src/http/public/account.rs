@@ -378,9 +378,11 @@ async fn account_response(
     let (name, currency) = (row.name, currency.code());
     let account = customer.to_string();
     let known = app.with_db(move |db| {
-        Ok((villages::for_account(db, &customer)?.near, customer_details::paused(db, &customer)?))
+        let village =
+            (villages::name_of(db, &customer)?, villages::for_account(db, &customer)?.near);
+        Ok((village, customer_details::paused(db, &customer)?))
     });
-    let (near, paused) = known.await?;
+    let ((village, near), paused) = known.await?;
     let named = |it: Switch| Some((serde_json::json!(it.way).as_str()?.to_owned(), it.notice));
     let off =
         kill_switches::blocking_account(app, customer, None).await?.into_iter().filter_map(named);
@@ -402,6 +404,9 @@ async fn account_response(
         asks_place,
     })
     .map_err(Problem::internal)?;
+    if let Some(village) = village {
+        response["village"] = json!(village);
+    }
     for (index, via) in labels.iter().enumerate().filter(|(_, via)| via.is_some()) {
         response["lines"][index]["via"] = json!(via);
     }

@@ -2,32 +2,54 @@
 //! stay offline longer than other accounts. A computer in the village (box) collects payments from
 //! nearby phones, and a courier carries them to the bank.
 
+mod overview;
+
+use crate::dto::extended::Extended;
 use crate::dto::staff::Role::Reviewer;
-use crate::dto::villages::{SetVillage, Village};
+use crate::dto::villages::{Residence, SetVillageWithName, Village};
 use crate::service::accounts::manage::{find, find_open};
-use crate::service::command::{Call, Command, change, read};
+use crate::service::command::{self, Call, Command, change, read};
 use crate::service::error::Problem;
 use crate::storage::db::villages;
 use hundi_journal::renewal::OfflineAllowance;
 use hundi_node::near::BoxName;
+use hundi_node::village::VillageName;
 use std::ops::RangeInclusive;
 
 pub(crate) fn commands() -> Vec<Command> {
     let path = "/v1/accounts/{id}/village";
     vec![
-        read(path, "Get an account's village box and offline allowance", show),
+        command::find("/v1/villages", "List villages with their last contact", overview::list),
+        read(
+            "/v1/villages/{name}",
+            "Get a village and its phones that need attention",
+            overview::show,
+        ),
+        read(path, "Get an account's village, box and offline allowance", show),
         // Needs a reviewer, because allowing more offline payments or days also lets a thief use a
         // stolen phone for longer.
-        change(Reviewer, path, "Set an account's village box and offline allowance", set),
+        change(Reviewer, path, "Set an account's village, box and offline allowance", set),
     ]
 }
 
-async fn show(Call { app, at: account, .. }: Call) -> Result<Village, Problem> {
+type Settings = Extended<Village, Residence>;
+
+async fn show(Call { app, at: account, .. }: Call) -> Result<Settings, Problem> {
     let (customer, _) = find(&app, &account).await?;
-    app.with_db(move |db| villages::for_account(db, &customer)).await
+    app.with_db(move |db| {
+        let extra = Residence { village: villages::name_of(db, &customer)? };
+        Ok(Extended { base: villages::for_account(db, &customer)?, extra })
+    })
+    .await
 }
 
-async fn set(Call { app, at: account, .. }: Call, body: SetVillage) -> Result<Village, Problem> {
+async fn set(
+    Call { app, at: account, .. }: Call,
+    body: SetVillageWithName,
+) -> Result<Settings, Problem> {
+    let parse =
+        |text: String| (!text.trim().is_empty()).then(|| text.parse::<VillageName>()).transpose();
+    let moves_to = body.village.map(parse).transpose().map_err(Problem::input)?;
     let name = |text: String| BoxName::find(&text).map_or_else(|| text.parse(), Ok);
     let near = body.near.map(name).transpose().map_err(Problem::input)?;
     let village = Village {
@@ -36,7 +58,12 @@ async fn set(Call { app, at: account, .. }: Call, body: SetVillage) -> Result<Vi
         days: check_range("days", body.days, OfflineAllowance::DAYS)?,
     };
     let (customer, _) = find_open(&app, &account).await?;
-    app.with_db(move |db| villages::set(db, &customer, &village)).await
+    app.with_db(move |db| {
+        moves_to.map_or(Ok(()), |name| villages::set_name(db, &customer, name.as_ref()))?;
+        let extra = Residence { village: villages::name_of(db, &customer)? };
+        Ok(Extended { base: villages::set(db, &customer, &village)?, extra })
+    })
+    .await
 }
 
 /// Checks that an account's permitted number of offline payments or days offline is within

@@ -1,15 +1,20 @@
-//! Settings of accounts in villages without connectivity: the local relay device (box) through
-//! which they reach the bank, and the terms of their offline spending limits.
+//! Settings of accounts in villages without connectivity: their village, the local relay device (box)
+//! through which they reach the bank, and the terms of their offline spending limits.
 
 use super::Database;
 use super::collections::Collection;
+use crate::base::bounds::DB_PAGE_ROWS;
 use crate::dto::villages::Village;
 use crate::storage::journal::StoreError;
 use hundi_journal::account::CustomerId;
 use hundi_journal::renewal::OfflineAllowance;
+use hundi_node::village::VillageName;
 use std::collections::BTreeSet;
 
 const VILLAGES: Collection<Village> = Collection::of("village");
+/// The name of each account's village. The id is the canonical name, a zero byte and the account, so
+/// that a village's accounts are adjacent, and villages sort by name.
+const RESIDENTS: Collection<String> = Collection::of("village resident");
 
 /// Returns an account's default settings: no local relay to the bank, and the default cap on
 /// unsettled offline payments and days for which an offline spending limit is valid.
@@ -36,4 +41,65 @@ pub(crate) fn set(
 ) -> Result<Village, StoreError> {
     let current = VILLAGES.add(db, &account.0, Some(account.0), village.clone())?;
     Ok(VILLAGES.swap(db, &account.0, &current, village)?.unwrap_or_else(default_settings))
+}
+
+/// Returns the name of an account's village.
+pub(crate) fn name_of(
+    db: &dyn Database,
+    account: &CustomerId,
+) -> Result<Option<String>, StoreError> {
+    Ok(RESIDENTS.about(db, &account.0)?.pop())
+}
+
+/// Moves an account to a village, or out of its village. It adopts the spelling already in use.
+pub(crate) fn set_name(
+    db: &dyn Database,
+    account: &CustomerId,
+    village: Option<&VillageName>,
+) -> Result<(), StoreError> {
+    let mut statements = vec![RESIDENTS.forgetting_about(&account.0)];
+    if let Some(village) = village {
+        let mut others =
+            RESIDENTS.between(db, &bound(village, 0), &bound(village, 1), 2)?.into_iter();
+        let other = others.find(|(id, _)| !id.ends_with(&account.0));
+        let name = other.map_or_else(|| village.to_string(), |(_, name)| name);
+        let id = [&bound(village, 0)[..], &account.0].concat();
+        statements.push(RESIDENTS.adding(&id, Some(account.0), &name)?);
+    }
+    db.change(&statements).map(drop)
+}
+
+/// Returns the first village, or the one that follows `after`.
+pub(crate) fn next(
+    db: &dyn Database,
+    after: Option<&VillageName>,
+) -> Result<Option<VillageName>, StoreError> {
+    let from = after.map_or_else(Vec::new, |village| bound(village, 1));
+    // No UTF-8 text contains this byte.
+    Ok(RESIDENTS.between(db, &from, &[0xff], 1)?.pop().and_then(|(_, name)| name.parse().ok()))
+}
+
+/// Returns a village's name as stored and its accounts, or `None` if it has none.
+pub(crate) fn residents(
+    db: &dyn Database,
+    village: &VillageName,
+) -> Result<Option<(String, Vec<CustomerId>)>, StoreError> {
+    let (mut from, mut found) = (bound(village, 0), None);
+    loop {
+        let page = RESIDENTS.between(db, &from, &bound(village, 1), DB_PAGE_ROWS)?;
+        let is_last = page.len() < DB_PAGE_ROWS;
+        for (id, name) in page {
+            let (_, accounts) = found.get_or_insert((name, Vec::new()));
+            accounts.extend(id.last_chunk().copied().map(CustomerId));
+            from = [id, vec![0]].concat();
+        }
+        if is_last {
+            return Ok(found);
+        }
+    }
+}
+
+/// The start (0) or the end (1) of a village's ids.
+fn bound(village: &VillageName, end: u8) -> Vec<u8> {
+    [village.canonical().as_bytes(), &[end]].concat()
 }

@@ -1,0 +1,169 @@
+//! The back office's view of villages: when each was last heard from, and which phones need a visit.
+//! A request reads only the accounts of the villages that it shows.
+
+use crate::base::bounds::DB_PAGE_ROWS;
+use crate::base::terminal_key;
+use crate::dto::villages::{VillageDetail, VillagePhone, VillageSummary, Villages};
+use crate::service::Service;
+use crate::service::command::Call;
+use crate::service::error::Problem;
+use crate::storage::db::villages;
+use hundi_journal::account::CustomerId;
+use hundi_journal::bank::Bank;
+use hundi_journal::past::{EventHistory, Topic};
+use hundi_journal::state::EntryStatus;
+use hundi_ledger::id::{AuthorId, NetworkId, PublicKey, Serial};
+use hundi_ledger::record::entry::Class;
+use hundi_node::village::VillageName;
+use serde::Deserialize;
+use std::cmp::Reverse;
+use utoipa::IntoParams;
+
+const VILLAGES_PER_PAGE: usize = 25;
+/// Phones that a village's page lists.
+const PHONES_MAX: usize = 500;
+/// A limit counts as expiring for so many seconds. A phone in contact renews it two days ahead.
+const EXPIRING_S: u64 = 24 * 3_600;
+
+/// Selects a page of villages.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub(super) struct VillageQuery {
+    /// The `next` of the previous page.
+    after: Option<String>,
+}
+
+/// What the books know about one phone.
+struct Phone {
+    key: PublicKey,
+    account: CustomerId,
+    /// The number of an event that is not before its last entry's arrival.
+    changed: u64,
+    unsettled: u64,
+    missing: u64,
+    limit_until: Option<u64>,
+}
+
+impl Phone {
+    fn read(bank: &Bank, key: PublicKey) -> Option<Self> {
+        let author = bank.authors().get(&key).filter(|_| !terminal_key::is_terminal(bank, &key))?;
+        let first = author.undecided_from();
+        let open = author.index.range((Class::Money, 0)..=(Class::Money, u32::MAX));
+        let entries =
+            open.clone().flat_map(|(_, ids)| ids).filter_map(|id| bank.open_entries().get(id));
+        let unsettled =
+            entries.filter(|it| !matches!(it.standing, EntryStatus::Decided(_))).count();
+        let ahead = open.filter_map(|((_, sequence), _)| sequence.checked_sub(first));
+        let numbered = ahead.clone().next_back().map_or(0, |last| u64::from(last) + 1);
+        let limits = author.grants.values().rev().take_while(|it| !it.claims_ended);
+        let limits = limits.filter(|it| it.grant.serial != Serial::ENROLMENT && !it.closed);
+        let limit_until = limits.map(|it| u64::from(it.grant.expiry)).max();
+        Some(Self {
+            key,
+            account: author.customer,
+            changed: author.changed,
+            unsettled: unsettled as u64,
+            missing: numbered - ahead.count() as u64,
+            // A stopped phone needs no new limit.
+            limit_until: limit_until.filter(|_| author.freeze.is_none()),
+        })
+    }
+
+    fn expires_before(&self, time: u64) -> bool {
+        self.limit_until.is_some_and(|until| until < time)
+    }
+}
+
+pub(super) async fn list(Call { app, .. }: Call, query: VillageQuery) -> Result<Villages, Problem> {
+    let mut last =
+        query.after.map(|name| name.parse::<VillageName>()).transpose().map_err(Problem::input)?;
+    let mut page = Villages { villages: Vec::new(), next: None };
+    while let Some(village) = app.with_db(move |db| villages::next(db, last.as_ref())).await? {
+        if page.villages.len() == VILLAGES_PER_PAGE {
+            page.next = page.villages.last().map(|it| it.name.clone());
+            break;
+        }
+        page.villages.extend(summarise(&app, village.clone()).await?.map(|(summary, _)| summary));
+        last = Some(village);
+    }
+    Ok(page)
+}
+
+pub(super) async fn show(Call { app, at: name, .. }: Call) -> Result<VillageDetail, Problem> {
+    let found = summarise(&app, name.parse().map_err(Problem::input)?).await?;
+    let (village, mut phones) =
+        found.ok_or_else(|| Problem::not_found("no account is in this village"))?;
+    let (now, bank) = (app.clock.now(), app.number);
+    phones.retain(|it| it.unsettled + it.missing > 0 || it.expires_before(now + EXPIRING_S));
+    phones.sort_by_key(|it| (Reverse(it.unsettled + it.missing), it.limit_until));
+    let more = phones.len().saturating_sub(PHONES_MAX) as u64;
+    let phones = app.with_db(move |db| {
+        let row = |phone: Phone| {
+            Ok(VillagePhone {
+                author: AuthorId { bank, key: phone.key }.to_string(),
+                account: phone.account.to_string(),
+                name: db.account(&phone.account)?.map(|row| row.name),
+                unsettled: phone.unsettled,
+                missing: phone.missing,
+                limit_until: phone.limit_until,
+                expired: phone.expires_before(now),
+            })
+        };
+        phones.into_iter().take(PHONES_MAX).map(row).collect()
+    });
+    Ok(VillageDetail { village, phones: phones.await?, more })
+}
+
+async fn summarise(
+    app: &Service,
+    village: VillageName,
+) -> Result<Option<(VillageSummary, Vec<Phone>)>, Problem> {
+    let residents = app.with_db(move |db| villages::residents(db, &village)).await?;
+    let Some((name, accounts)) = residents else { return Ok(None) };
+    let (mut phones, mut past) = (Vec::new(), EventHistory::default());
+    // In pages, so that payments are settled in between.
+    for page in accounts.chunks(DB_PAGE_ROWS).map(Vec::from) {
+        let query = app.bank.ask(move |bank| {
+            let keys =
+                page.iter().filter_map(|it| bank.customers().get(it)).flat_map(|it| &it.authors);
+            (Vec::from_iter(keys.filter_map(|key| Phone::read(bank, *key))), bank.past().clone())
+        });
+        let (found, history) = query.await?;
+        phones.extend(found);
+        past = history;
+    }
+    let (network, now) = (app.network, app.clock.now());
+    let devices = phones.iter().map(|phone| (phone.changed, phone.key)).collect();
+    let last_contact =
+        app.with_journal(move |_| Ok(last_contact(&past, &network, devices))).await?;
+    let expiring_before = |time| phones.iter().filter(|it| it.expires_before(time)).count() as u64;
+    let summary = VillageSummary {
+        name,
+        accounts: accounts.len() as u64,
+        phones: phones.len() as u64,
+        last_contact,
+        unsettled: phones.iter().map(|it| it.unsettled).sum(),
+        missing: phones.iter().map(|it| it.missing).sum(),
+        expiring: expiring_before(now + EXPIRING_S) - expiring_before(now),
+        expired: expiring_before(now),
+    };
+    Ok(Some((summary, phones)))
+}
+
+/// The time at which the last entry of these devices arrived. It looks up only those that have
+/// changed since the latest one found.
+fn last_contact(
+    past: &EventHistory,
+    network: &NetworkId,
+    mut devices: Vec<(u64, PublicKey)>,
+) -> Option<u64> {
+    devices.sort_unstable();
+    let mut latest: Option<(u64, u64)> = None;
+    while let Some((_, key)) =
+        devices.pop().filter(|(changed, _)| Some(*changed) > latest.map(|it| it.0))
+    {
+        let last = past.about(network, &Topic::Author(key), u64::MAX, 1).pop();
+        latest = latest.max(last.map(|event| (event.number, event.at)));
+    }
+    latest.map(|(_, at)| at)
+}
