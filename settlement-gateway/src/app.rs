@@ -12,7 +12,9 @@ pub use errors::{BuildError, RunError};
 
 use crate::bank::handle::{AskBankError, BankHandle};
 use crate::bank::high_water::HighWater;
-use crate::bank::mesh::{self, Intake};
+use crate::bank::mesh::Intake;
+use crate::bank::payee_notices::NoticeSignals;
+use crate::bank::publisher::{Progress, Publisher, Start};
 use crate::bank::task::{self, BankTaskError};
 use crate::base::bounds::{FREE_BYTES_MIN, PUBLISH_QUEUE_MAX};
 use crate::base::clock::Clock;
@@ -45,7 +47,7 @@ use crate::telemetry::write_probe;
 use hundi_journal::bank::HandleError;
 use hundi_journal::input::Input;
 use hundi_journal::operation::InstallError;
-use hundi_node::daemon::{self, Daemon, Listener, Platform, StoreFailed};
+use hundi_node::daemon::{self, Listener, StoreFailed};
 use hundi_node::engine::{self, Control};
 use hundi_node::home::Home;
 use hundi_node::serve::serve;
@@ -53,8 +55,9 @@ use listeners::{bind_compat, bind_public, serve_monitoring};
 use std::future::{Future, pending};
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
-use storage::{Copies, OpenedStorage, RestoreState, open_journal};
+use storage::{Copies, OpenedStorage, RestoreState, find_start, open_journal, open_with_node};
 use tokio::net::TcpListener;
 use tokio::sync::{Mutex, Notify, mpsc, watch};
 use tokio::task::{JoinError, JoinHandle, JoinSet};
@@ -169,22 +172,6 @@ pub async fn build_with_options(
     let monitor = Arc::new(Monitor::new(clock.clone()));
     let monitoring = serve_monitoring(monitoring, &monitor).await?;
     let copies = Copies { mirror: mirror.clone(), operations_file };
-    let opened = open_journal(store, &home, &network, number, copies, clock.clone()).await?;
-    let OpenedStorage {
-        journal,
-        db: register,
-        records,
-        bank: mut loaded_bank,
-        restore: copied,
-        operations,
-        high_water,
-    } = opened;
-    let is_new = loaded_bank.0.events() == 0;
-    // Reject a stale certificates file: the bank would sign with superseded keys.
-    let installed = loaded_bank.0.certificates();
-    if installed.iter().any(|installed| !loaded.certificates.contains(installed)) {
-        return Err(BuildError::OlderCertificates);
-    }
     let node = daemon::Config {
         network: network.clone(),
         store: home.store(),
@@ -200,16 +187,43 @@ pub async fn build_with_options(
         },
         free_bytes_min: FREE_BYTES_MIN,
     };
-    let filter = Control::Filter { bank: number, full_sync };
-    let (daemon, listener, node) =
-        Daemon::start_with(node, Platform::default(), vec![filter]).await?;
+    // Both stores of a large bank take seconds to open, so they open side by side.
+    let opening = open_journal(store, &home, &network, number, copies, clock.clone());
+    let controls = vec![Control::Filter { bank: number, full_sync }, Control::KeepOutbox];
+    let (opened, (daemon, listener, node)) = open_with_node(opening, node, controls).await?;
+    // Reject a stale certificates file: the bank would sign with superseded keys.
+    if opened.bank.0.certificates().iter().any(|installed| !loaded.certificates.contains(installed))
+    {
+        daemon.stop().await;
+        return Err(BuildError::OlderCertificates);
+    }
+    let cursor = daemon.ask(|engine, _| engine.bank_cursor().map(Vec::from)).await;
+    let (opened, start) = find_start(opened, cursor.unwrap_or_default()).await?;
+    let OpenedStorage {
+        journal,
+        db: register,
+        bank: mut loaded_bank,
+        restore: copied,
+        operations,
+        high_water,
+    } = opened;
+    let is_new = loaded_bank.0.events() == 0;
     if let Err(error) = daemon.transport().set_peers(peers.into_iter().collect()).await {
         tracing::error!(%error, "cannot set the configured mesh peers");
     }
     let (publish, inbox) = mpsc::channel(PUBLISH_QUEUE_MAX);
-    let news = Arc::new(Notify::new());
-    let publisher = mesh::publish(daemon.clone(), records, inbox, Arc::clone(&news));
-    let publisher = tokio::spawn(publisher);
+    let notices = Arc::new(NoticeSignals::default());
+    let must_compare = Arc::new(AtomicBool::new(matches!(start, Start::Full { .. })));
+    let publisher = Publisher {
+        daemon: daemon.clone(),
+        journal: Arc::clone(&journal),
+        bank: (network.id(), number),
+        inbox,
+        notices: Arc::clone(&notices),
+        must_compare: Arc::clone(&must_compare),
+        progress: Progress::default(),
+    };
+    let publisher = tokio::spawn(publisher.run(start));
     let keys = Arc::new(loaded.keys);
     let sealing = keys.sealing.first().map(|secret| secret.public());
     let publishing = Queue::from_channel("publish", &publish);
@@ -218,7 +232,8 @@ pub async fn build_with_options(
         loaded_bank,
         Arc::clone(&keys),
         Arc::clone(&journal),
-        publish,
+        // If the publisher has stopped, the next start continues from its cursor.
+        Arc::new(move |publication| drop(publish.blocking_send(publication))),
         Arc::clone(&monitor),
         high_water.clone(),
     );
@@ -231,14 +246,18 @@ pub async fn build_with_options(
         number,
         rescan,
         monitor: Arc::clone(&monitor),
-        wake_notifier: news,
+        notices,
         is_only_bank: network.definition().banks.len() == 1,
-        deferred: std::sync::Mutex::default(),
+        must_compare,
     };
     // Read the copies of the bank's signed records kept on a second disk. `prepare` submits them to
     // the ledger: if the journal lacks one, the journal is out of date.
     let signed = match config.operations_file {
-        Some(path) => tokio::task::spawn_blocking(move || records::read(&path)).await?,
+        Some(path) => {
+            let journal = Arc::clone(&journal);
+            tokio::task::spawn_blocking(move || records::read_unless_known(&path, &*journal))
+                .await?
+        }
         None => Ok(Vec::new()),
     };
     let signed = signed.unwrap_or_default();
@@ -356,7 +375,7 @@ async fn prepare(
     }
     loop {
         let submitted = match intake.submit_items(signed.clone()).await {
-            Ok(()) => intake.submit_stored_items().await,
+            Ok(()) => intake.submit_backlog().await,
             away => away,
         };
         match submitted {

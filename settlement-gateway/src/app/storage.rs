@@ -3,7 +3,10 @@
 use super::BuildError;
 use crate::bank::archiver::Loaded;
 use crate::bank::high_water::{HighWater, load_checked};
+use crate::bank::mark::Mark;
+use crate::bank::publisher::{Cursor, Start};
 use crate::base::clock::Clock;
+use crate::recovery::named_grants;
 use crate::recovery::operations_file::{OperationsFileState, WriteError};
 use crate::recovery::rebuild::{has_books, placeholder_rows};
 use crate::storage::db::{Database, if_migrated, recoveries, server_time};
@@ -12,16 +15,18 @@ use crate::storage::mirror::MirrorError;
 use crate::storage::paths::{db_file, journal_dir};
 use hundi_ledger::id::BankNumber;
 use hundi_ledger::record::network::Network;
+use hundi_node::daemon::{self, Daemon, Listener, Platform, StoreFailed};
+use hundi_node::engine::Control;
 use hundi_node::home::Home;
 use std::path::PathBuf;
 use std::sync::Arc;
+use tokio::task::JoinHandle;
 
 /// Open storage handles and the bank state loaded from them.
 pub(super) struct OpenedStorage {
     pub(super) journal: Arc<dyn JournalStore>,
     pub(super) db: Arc<dyn Database>,
-    /// The bank's signed records from the journal, to republish to peers.
-    pub(super) records: Vec<Vec<u8>>,
+
     pub(super) bank: Loaded,
     pub(super) restore: RestoreState,
     pub(super) operations: Option<OperationsFileState>,
@@ -41,6 +46,48 @@ pub(super) struct RestoreState {
 pub(super) struct Copies {
     pub(super) mirror: Option<PathBuf>,
     pub(super) operations_file: Option<PathBuf>,
+}
+
+/// A running mesh node, its events and its task.
+pub(super) type Node = (Daemon, Listener, JoinHandle<Result<(), StoreFailed>>);
+
+/// Starts the mesh node while the journal is being opened. The journal's error takes precedence.
+pub(super) async fn open_with_node(
+    opening: impl Future<Output = Result<OpenedStorage, BuildError>>,
+    config: daemon::Config,
+    controls: Vec<Control>,
+) -> Result<(OpenedStorage, Node), BuildError> {
+    // The journal goes first, because starting the node blocks this task.
+    match tokio::join!(biased; opening, Daemon::start_with(config, Platform::default(), controls)) {
+        (Ok(opened), node) => Ok((opened, node?)),
+        (Err(error), node) => {
+            if let Ok((daemon, ..)) = node {
+                daemon.stop().await;
+            }
+            Err(error)
+        }
+    }
+}
+
+/// Decides where publishing begins, from the mesh node's stored `cursor`. After a restore, or without
+/// a cursor for this journal, it reads all signed records.
+pub(super) async fn find_start(
+    opened: OpenedStorage,
+    cursor: Option<Vec<u8>>,
+) -> Result<(OpenedStorage, Start), BuildError> {
+    let found = tokio::task::spawn_blocking(move || {
+        let OpenedStorage { journal, db, bank: (bank, _), restore, .. } = &opened;
+        let cursor = cursor.filter(|_| restore.since.is_none() && bank.fault().is_none());
+        let start = match Cursor::check(cursor.as_deref(), &**journal)? {
+            Some(cursor) => Start::After(cursor),
+            None => Start::Full {
+                last: Mark::read(&**journal, bank.events())?,
+                records: named_grants::purge(&**journal, &**db, bank, journal.records()?)?,
+            },
+        };
+        Ok((opened, start))
+    });
+    found.await?
 }
 
 /// Opens the journal and customer database and replays the journal. Uses a blocking thread because
@@ -67,7 +114,7 @@ pub(super) async fn open_journal(
             .is_shared()
             .then(|| HighWater::open(&own, Arc::clone(&register), clock.clone()));
         let high_water = high_water.transpose()?.map(Arc::new);
-        let (loaded, records) = load_checked(&journal, (&network, number), high_water.as_deref())?;
+        let loaded = load_checked(&journal, (&network, number), high_water.as_deref())?;
         let bank = &loaded.0;
         clock.check_against(bank, server_time(&*journal, &*register)?);
         if place != JournalLocation::Directory && bank.events() == 0 && has_books(&dir, &network)? {
@@ -76,7 +123,7 @@ pub(super) async fn open_journal(
         // The customer database may lack accounts that the journal has, if only the journal was
         // restored from backup. Give those accounts placeholder names.
         register.name(&placeholder_rows(bank, &*register, &[])?)?;
-        let records = crate::recovery::named_grants::purge(&*journal, &*register, bank, records)?;
+
         if_migrated(recoveries::delete_unwritten(&*register, bank.events()))?;
         let dir = Some(dir).filter(|_| place == JournalLocation::Directory);
         let is_copy = match &dir {
@@ -107,7 +154,6 @@ pub(super) async fn open_journal(
         Ok(OpenedStorage {
             journal,
             db: register,
-            records,
             bank: loaded,
             restore: copied,
             operations,

@@ -5,8 +5,8 @@
 
 use super::worker::Worker;
 use crate::base::bounds::{
-    PAGE_EVENTS, RELOAD_PAUSE_MAX, SNAPSHOT_BYTES_PER_EVENT, SNAPSHOT_EVENTS_MIN,
-    SNAPSHOT_WRITE_RATIO,
+    PAGE_EVENTS, RELOAD_PAUSE_MAX, SNAPSHOT_BYTES_PER_EVENT, SNAPSHOT_EVENTS_MAX,
+    SNAPSHOT_EVENTS_MIN, SNAPSHOT_WRITE_RATIO,
 };
 use crate::storage::journal::{JournalStore, Snapshot, StoreError};
 use borsh::BorshDeserialize;
@@ -60,18 +60,6 @@ pub fn load(
     number: BankNumber,
 ) -> Result<Loaded, LoadError> {
     load_in_pages(journal, network, number, PAGE_EVENTS)
-}
-
-/// Like [`load`], but also returns the bank's signed records, to publish to peers. Events are read
-/// first, so a record that another gateway commits meanwhile is not missed: it is fetched when this
-/// gateway catches up on newer events.
-pub(crate) fn load_with_records(
-    journal: &Arc<dyn JournalStore>,
-    network: &Network,
-    number: BankNumber,
-) -> Result<(Loaded, Vec<Vec<u8>>), LoadError> {
-    let loaded = load(journal, network, number)?;
-    Ok((loaded, journal.records()?))
 }
 
 fn load_in_pages(
@@ -213,7 +201,8 @@ impl Archiver {
         }
         let events = usize::try_from(bank.events() - self.saved).unwrap_or(usize::MAX);
         let bytes = self.progress.snapshot_bytes.load(Ordering::Relaxed);
-        let due = SNAPSHOT_EVENTS_MIN.max(bytes / SNAPSHOT_BYTES_PER_EVENT * SNAPSHOT_WRITE_RATIO);
+        let due = bytes / SNAPSHOT_BYTES_PER_EVENT * SNAPSHOT_WRITE_RATIO;
+        let due = due.clamp(SNAPSHOT_EVENTS_MIN, SNAPSHOT_EVENTS_MAX);
         if events >= due
             && let Ok(place) = jobs.clone().try_reserve_owned()
         {

@@ -48,6 +48,8 @@ pub(crate) enum Step {
     /// Rejects the remaining steps if the journal has this record. A stopped bank rejects them too,
     /// because a rebuild may yet recover the record. It has no output.
     RequireUnused([u8; 16]),
+    /// Has the due checkpoints signed right after this commit. It has no output.
+    SignCheckpoints,
 }
 
 /// Semaphore permits that bound how much work untrusted clients can queue. They travel with the
@@ -61,8 +63,8 @@ pub(crate) struct SubmissionPermits {
 impl Step {
     pub(crate) fn items(&self) -> usize {
         match self {
-            Step::Input(_) | Step::Computed(_) | Step::RequireUnused(_) => 0,
             Step::Submission(submission, _) => submission.len(),
+            _ => 0,
         }
     }
 }
@@ -140,6 +142,17 @@ impl BankHandle {
         room: Option<SubmissionPermits>,
     ) -> Result<Outputs, AskBankError> {
         let decided = self.decide(vec![Step::Submission(submission, room)]).await?;
+        decided.into_iter().next().ok_or(AskBankError::Stopping)
+    }
+
+    /// Like [`BankHandle::submit`], for senders that learn the outcome only from a checkpoint.
+    /// Signing then does not wait for more payments by the same devices.
+    pub(crate) async fn submit_and_sign(
+        &self,
+        submission: Submission,
+    ) -> Result<Outputs, AskBankError> {
+        let decided =
+            self.decide(vec![Step::Submission(submission, None), Step::SignCheckpoints]).await?;
         decided.into_iter().next().ok_or(AskBankError::Stopping)
     }
 

@@ -6,7 +6,8 @@
 //! gateways, until an operator runs `rebuild` or `resume --lost`. This detects a loss; only
 //! synchronous replication prevents it.
 
-use super::archiver::{LoadError, Loaded, apply_event, load_with_records};
+use super::archiver::{LoadError, Loaded, apply_event, load};
+use super::mark::Mark;
 use crate::base::clock::Clock;
 use crate::storage::db::{Database, if_migrated, recoveries};
 use crate::storage::journal::{JournalStore, StoreError, Unit};
@@ -15,44 +16,13 @@ use hundi_journal::bank::Bank;
 use hundi_journal::event::Event;
 use hundi_ledger::id::BankNumber;
 use hundi_ledger::record::network::Network;
-use serde::{Deserialize, Serialize};
+
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 const FILE: &str = "high-water.json";
-
-/// An event's number, timestamp and hash. The hash is needed because a journal that lost events
-/// reuses their numbers.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct Mark {
-    event: u64,
-    at: u64,
-    hash: [u8; 32],
-}
-
-impl Mark {
-    fn from_event(event: &Event) -> Self {
-        Self { event: event.number, at: event.at, hash: blake3::hash(&event.encode()).into() }
-    }
-
-    /// Reads the timestamp and hash of journal event `number`, or `None` if it does not exist.
-    fn read(
-        journal: &dyn JournalStore,
-        bank: &Bank,
-        number: u64,
-    ) -> Result<Option<Self>, StoreError> {
-        let mut found = None;
-        if (1..=bank.events()).contains(&number) {
-            journal.read(number, &mut |event| {
-                found = Some(Self::from_event(&event));
-                false
-            })?;
-        }
-        Ok(found)
-    }
-}
 
 /// Tracks the last committed event in a local file, to detect data loss in a shared journal.
 #[derive(Debug)]
@@ -132,7 +102,7 @@ impl HighWater {
         bank: &Bank,
     ) -> Result<Option<StaleJournal>, StoreError> {
         let Some(mark) = *locked(&self.mark) else { return Ok(None) };
-        if Mark::read(journal, bank, mark.event)? == Some(mark) {
+        if mark.event <= bank.events() && mark.is_in(journal)? {
             return Ok(None);
         }
         let recoveries = if_migrated(recoveries::all(&*self.db))?;
@@ -149,7 +119,7 @@ impl HighWater {
     ) -> Result<(), LoadError> {
         *locked(&self.observed) = None;
         let Some(lost) = self.find_loss(journal, bank)? else {
-            *locked(&self.observed) = Mark::read(journal, bank, bank.events())?;
+            *locked(&self.observed) = Mark::read(journal, bank.events())?;
             return Ok(());
         };
         if bank.events() == 0 {
@@ -182,14 +152,14 @@ impl HighWater {
     }
 }
 
-/// Loads the bank's state and signed records from the journal. Halts payment processing if the
+/// Loads the bank's state from the journal. Halts payment processing if the
 /// journal lacks an event that this gateway had seen committed.
 pub(crate) fn load_checked(
     journal: &Arc<dyn JournalStore>,
     (network, number): (&Network, BankNumber),
     high_water: Option<&HighWater>,
-) -> Result<(Loaded, Vec<Vec<u8>>), LoadError> {
-    let (mut loaded, records) = load_with_records(journal, network, number)?;
+) -> Result<Loaded, LoadError> {
+    let mut loaded = load(journal, network, number)?;
     high_water.map_or(Ok(()), |it| it.enforce(&**journal, &mut loaded))?;
-    Ok((loaded, records))
+    Ok(loaded)
 }

@@ -1,83 +1,33 @@
-//! Bridge between the gateway's peer-to-peer (mesh) node and the bank thread, which owns the
-//! ledger. Incoming signed messages (items), such as offline payments, are submitted for
-//! settlement. Messages that the bank signs (records) are published to the node's peers.
+//! Intake: submits the signed messages (items) that reach the gateway's peer-to-peer (mesh) node,
+//! such as offline payments, to the bank thread for settlement.
 //!
-//! The bounded queues cannot deadlock, because the waits form no cycle: the bank thread waits for
-//! the publishing task, that task waits for the mesh node, and the node waits for neither.
+//! The node keeps a durable list of the items that the bank has yet to process, so that a start or a
+//! retry need not read its whole store. [`super::publisher`] is the other direction.
 
 use super::cards::CardIssuer;
 use super::handle::{AskBankError, BankHandle};
-use super::payee_notices::PayeeNotifier;
+use super::payee_notices::{NoticeSignals, PayeeNotifier};
 use super::task;
 use crate::storage::journal::JournalStore;
 use crate::telemetry::health::Monitor;
 use hundi_journal::output::{RetryReason, Verdict};
 use hundi_journal::prepare::Submission;
-use hundi_ledger::id::{BankNumber, Hash, NetworkId, Serial};
-use hundi_ledger::record::grant::Grant;
+use hundi_ledger::id::{BankNumber, Hash, NetworkId};
 use hundi_ledger::record::item::{Item, Subject};
 use hundi_ledger::replica::{Key, Shelf as _};
 use hundi_node::daemon::{Daemon, DaemonEvent, Listener};
-use hundi_node::engine::limits::PUBLISH_ITEMS_MAX;
-use hundi_node::engine::output::Published;
-use hundi_node::engine::{Control, Event, ask};
-use std::collections::{BTreeMap, BTreeSet};
+use hundi_node::engine::{Control, Event};
+use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use std::{future, mem};
-use tokio::sync::{Notify, mpsc};
+
 use tokio::time::Instant;
 use tracing::Instrument;
 
 /// Items that a rescan reads from the mesh node at once, so that links are served in between.
 const RESCAN_PAGE_ITEMS: usize = 1_024;
-
-/// Maximum number of deferred items that the periodic rescan remembers.
-const DEFERRED_ITEMS_MAX: usize = 262_144;
-
-/// Publishes the bank's signed records to the peer-to-peer network: those in `first`, which peers
-/// may have missed before this gateway restarted, then each new batch from `inbox`.
-pub(crate) async fn publish(
-    daemon: Daemon,
-    first: Vec<Vec<u8>>,
-    mut inbox: mpsc::Receiver<Vec<Vec<u8>>>,
-    published: Arc<Notify>,
-) {
-    let Ok(network) = daemon.ask(|engine, _| engine.replica().network()).await else { return };
-    let mut next = Some(first);
-    while let Some(mut records) = next {
-        records.retain(|record| !is_named_enrolment(&network, record));
-        for items in records.chunks(PUBLISH_ITEMS_MAX) {
-            match daemon.command(ask::Publish { items: items.to_vec() }).await {
-                Ok(outcomes) => log_rejected(&outcomes),
-                Err(stopped) => {
-                    tracing::warn!(%stopped, "remaining records will be published at the next start");
-                    return;
-                }
-            }
-        }
-        published.notify_one();
-        next = inbox.recv().await;
-    }
-}
-
-/// Whether a record is the enrolment grant of a terminal from before journal format 6. It names the
-/// merchant and never lapses, so nodes refuse it.
-fn is_named_enrolment(network: &NetworkId, record: &[u8]) -> bool {
-    let is_it = |grant: &Grant| grant.serial == Serial::ENROLMENT && grant.is_named();
-    matches!(Item::decode(network, record), Ok(Item::Grant(grant)) if is_it(&grant))
-}
-
-fn log_rejected(outcomes: &[Published]) {
-    let refused = |outcome: &&Published| {
-        matches!(outcome, Published::Uncertified | Published::Invalid | Published::Failed)
-    };
-    let refused = outcomes.iter().filter(refused).count();
-    if refused > 0 {
-        tracing::error!(refused, "the node refused records that this bank signed");
-    }
-}
 
 /// Task that submits offline payments and other signed messages from the peer-to-peer network to
 /// the thread that owns the books.
@@ -92,11 +42,11 @@ pub(crate) struct Intake {
     pub(crate) rescan: Duration,
     pub(crate) monitor: Arc<Monitor>,
     /// Wakes the task that notifies payees of incoming payments.
-    pub(crate) wake_notifier: Arc<Notify>,
+    pub(crate) notices: Arc<NoticeSignals>,
     /// Whether the network has no other bank to pass payments to.
     pub(crate) is_only_bank: bool,
-    /// Items that the bank asked to see again later.
-    pub(crate) deferred: Mutex<BTreeSet<Key>>,
+    /// Set while the journal may lack items that the node has already submitted.
+    pub(crate) must_compare: Arc<AtomicBool>,
 }
 
 /// A submission, and the key of each of its items.
@@ -105,13 +55,16 @@ struct Batch {
     keys: Vec<Key>,
     /// The entries' bytes, unless the network has only one bank.
     entries: Entries,
+    /// Items that the bank need not see.
+    skipped: Vec<Key>,
 }
 
 type Entries = BTreeMap<Key, Vec<u8>>;
 
 impl Batch {
     fn new(network: &NetworkId) -> Self {
-        Self { submission: Submission::new(network), keys: Vec::new(), entries: Entries::new() }
+        let (keys, entries, skipped) = Default::default();
+        Self { submission: Submission::new(network), keys, entries, skipped }
     }
 }
 
@@ -121,7 +74,7 @@ impl Intake {
     pub(crate) async fn run(self, listener: Listener) {
         let (daemon, bank, journal) =
             (self.daemon.clone(), self.bank.clone(), Arc::clone(&self.journal));
-        let (of, wake) = ((self.network, self.number), Arc::clone(&self.wake_notifier));
+        let (of, wake) = ((self.network, self.number), Arc::clone(&self.notices));
         let (cards, clock) = (self.cards.clone(), self.monitor.clock.clone());
         let notifier = PayeeNotifier::new(daemon, bank, journal, cards, of, wake, clock);
         tokio::select! {
@@ -133,20 +86,17 @@ impl Intake {
     }
 
     /// Submits signed messages for settlement as the gateway's peer-to-peer node receives them.
-    /// Also resubmits the undecided ones periodically, and all that the node stores whenever
-    /// arrival events were missed.
+    /// Also resubmits the unprocessed ones periodically, and whenever arrival events were missed.
     async fn listen(self, mut listener: Listener) {
         let mut rescan_at = Instant::now() + self.rescan;
         loop {
             let has_missed = take_missed_flag(&listener.missed);
-            if has_missed || rescan_at <= Instant::now() {
+            if has_missed
+                || self.must_compare.load(Ordering::Acquire)
+                || rescan_at <= Instant::now()
+            {
                 rescan_at = Instant::now() + self.rescan;
-                let submitted = if has_missed {
-                    self.submit_stored_items().await
-                } else {
-                    self.submit_undecided_items().await
-                };
-                if !should_continue(submitted, &listener) {
+                if !should_continue(self.submit_backlog().await, &listener) {
                     return;
                 }
             }
@@ -168,53 +118,58 @@ impl Intake {
         }
     }
 
-    /// Submits for settlement every signed message (item) that concerns this bank and is stored by
-    /// the gateway's peer-to-peer node.
+    /// Submits the stored items that the bank has yet to process, or all of them for a full
+    /// comparison. They are read one page at a time.
     ///
     /// # Errors
     /// Fails if the gateway is shutting down or the journal is unavailable.
-    pub(crate) async fn submit_stored_items(&self) -> Result<(), AskBankError> {
-        let items = self.daemon.items().await.map_err(|_| AskBankError::Stopping)?;
-        self.submit_items(items).await
-    }
-
-    /// Resubmits the undecided entries and the deferred items, one page at a time.
-    async fn submit_undecided_items(&self) -> Result<(), AskBankError> {
-        let undecided = self.daemon.ask(|engine, shelf| engine.undecided_keys(shelf)).await;
-        let mut keys = mem::take(&mut *self.deferred());
-        keys.extend(undecided.map_err(|_| AskBankError::Stopping)?);
-        for page in Vec::from_iter(keys).chunks(RESCAN_PAGE_ITEMS) {
-            self.submit_items(self.read(page.to_vec()).await?).await?;
+    pub(crate) async fn submit_backlog(&self) -> Result<(), AskBankError> {
+        let is_full = self.must_compare.load(Ordering::Acquire);
+        let keys = self.daemon.ask(move |engine, shelf| match is_full {
+            true => engine.keys(shelf),
+            false => engine.unsubmitted_keys(shelf),
+        });
+        let mut batch = Batch::new(&self.network);
+        for page in keys.await.map_err(|_| AskBankError::Stopping)?.chunks(RESCAN_PAGE_ITEMS) {
+            for (key, item) in self.read(page.to_vec()).await? {
+                match item {
+                    Some(item) => self.push(&item, &mut batch).await?,
+                    None => batch.skipped.push(key),
+                }
+            }
         }
+        self.submit(batch).await?;
+        self.must_compare.fetch_and(!is_full, Ordering::AcqRel);
         Ok(())
     }
 
-    /// Reads those of the items that the node still stores.
-    async fn read(&self, keys: Vec<Key>) -> Result<Vec<Vec<u8>>, AskBankError> {
+    /// Reads items from the node, which may have deleted some.
+    async fn read(&self, keys: Vec<Key>) -> Result<Vec<(Key, Option<Vec<u8>>)>, AskBankError> {
         let read = self.daemon.ask(move |engine, shelf| {
             let view = engine.view(shelf);
-            keys.iter().filter_map(|key| view.item(key)).collect()
+            keys.into_iter().map(|key| (key, view.item(&key))).collect()
         });
         read.await.map_err(|_| AskBankError::Stopping)
     }
 
-    fn deferred(&self) -> MutexGuard<'_, BTreeSet<Key>> {
-        self.deferred.lock().unwrap_or_else(PoisonError::into_inner)
+    /// Adds an item to a batch, and submits the batch if that fills it.
+    async fn push(&self, item: &[u8], batch: &mut Batch) -> Result<(), AskBankError> {
+        self.add(item, batch);
+        if batch.submission.is_full() || batch.skipped.len() >= RESCAN_PAGE_ITEMS {
+            self.submit(mem::replace(batch, Batch::new(&self.network))).await?;
+        }
+        Ok(())
     }
 
     /// Submits encoded signed messages (items) for settlement in batches, skipping those that
     /// concern other banks.
     ///
     /// # Errors
-    /// See [`Intake::submit_stored_items`].
+    /// See [`Intake::submit_backlog`].
     pub(crate) async fn submit_items(&self, items: Vec<Vec<u8>>) -> Result<(), AskBankError> {
         let mut batch = Batch::new(&self.network);
         for bytes in items {
-            self.add(&bytes, &mut batch);
-            if batch.submission.is_full() {
-                let full = mem::replace(&mut batch, Batch::new(&self.network));
-                self.submit(full).await?;
-            }
+            self.push(&bytes, &mut batch).await?;
         }
         self.submit(batch).await
     }
@@ -223,15 +178,15 @@ impl Intake {
         let DaemonEvent { event, item } = daemon_event;
         let arrived = match event {
             Event::ItemNew { .. } => item,
-            Event::LinkProved { author, .. } => {
-                self.wake_notifier.notify_one();
+            Event::LinkProved { link, author } => {
+                self.notices.link_changed(link);
                 if author.bank == self.number {
                     self.monitor.renewals.on_authenticated(author.key);
                 }
                 None
             }
-            Event::Synced { .. } => {
-                self.wake_notifier.notify_one();
+            Event::Synced { link, .. } => {
+                self.notices.link_changed(link);
                 None
             }
             // `BankFault` means that a received record conflicts with another signed by the same
@@ -246,15 +201,16 @@ impl Intake {
     }
 
     fn add(&self, bytes: &[u8], batch: &mut Batch) {
-        if let Ok(item) = Item::decode(&self.network, bytes)
-            && self.is_relevant(bytes, &item)
-        {
-            batch.keys.push(Key::of(&item));
-            if !self.is_only_bank && matches!(item, Item::Entry(_)) {
-                batch.entries.insert(Key::of(&item), bytes.to_vec());
-            }
-            batch.submission.push(bytes, item);
+        let Ok(item) = Item::decode(&self.network, bytes) else { return };
+        let key = Key::of(&item);
+        if !self.is_relevant(bytes, &item) {
+            return batch.skipped.push(key);
         }
+        batch.keys.push(key);
+        if !self.is_only_bank && matches!(item, Item::Entry(_)) {
+            batch.entries.insert(key, bytes.to_vec());
+        }
+        batch.submission.push(bytes, item);
     }
 
     /// Returns whether this bank must process a message from a peer: a signed log entry or
@@ -273,19 +229,19 @@ impl Intake {
     }
 
     async fn submit(&self, batch: Batch) -> Result<(), AskBankError> {
-        let Batch { submission, keys, mut entries } = batch;
+        let Batch { submission, keys, mut entries, skipped: mut done } = batch;
         if submission.is_empty() {
-            return Ok(());
+            return self.report(done, Vec::new()).await;
         }
         let items = submission.len();
         // The span has error level so that no log filter removes its id from the messages inside.
         let span = tracing::error_span!("mesh", id = task::new_correlation_id());
         let since = Instant::now();
-        let outputs = self.bank.submit(submission).instrument(span.clone()).await?;
+        let outputs = self.bank.submit_and_sign(submission).instrument(span.clone()).await?;
         self.monitor.metrics.record_mesh_submission(since.elapsed());
         let later = outputs.verdicts.iter().filter(|verdict| is_deferred(verdict)).count();
         span.in_scope(|| tracing::debug!(items, later, "items from the mesh"));
-        let mut new = Vec::new();
+        let (mut new, mut deferred) = (Vec::new(), Vec::new());
         for (key, verdict) in keys.into_iter().zip(&outputs.verdicts) {
             match verdict {
                 Verdict::Decided { entry, duplicate: false, .. }
@@ -297,22 +253,21 @@ impl Intake {
                 }
                 _ => {}
             }
-            if is_deferred(verdict) && !self.defer(key) {
-                self.monitor.limits.count("deferred_items");
-            }
+            if is_deferred(verdict) { deferred.push(key) } else { done.push(key) }
         }
+        self.report(done, deferred).await?;
         self.route(new).await
     }
 
-    /// Returns `false` if there is no room. An entry is retried anyway; other items wait for the
-    /// next start.
-    fn defer(&self, key: Key) -> bool {
-        let mut deferred = self.deferred();
-        let has_room = deferred.len() < DEFERRED_ITEMS_MAX;
-        if has_room {
-            deferred.insert(key);
+    /// Updates the node's list of unprocessed items.
+    async fn report(&self, done: Vec<Key>, deferred: Vec<Key>) -> Result<(), AskBankError> {
+        if done.is_empty() && deferred.is_empty() {
+            return Ok(());
         }
-        has_room
+        self.daemon
+            .control(Control::Submitted { done, deferred })
+            .await
+            .map_err(|_| AskBankError::Stopping)
     }
 
     /// Passes newly recorded payments on to their payees at other banks. Only this bank can read

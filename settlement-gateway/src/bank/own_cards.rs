@@ -47,9 +47,8 @@ impl OwnCards {
         self.links.insert(link, Delivery { device, is_stale: true, unsent: None, sent: None });
     }
 
-    /// Forgets the links that are no longer open.
-    pub(super) fn retain(&mut self, is_open: impl Fn(&LinkId) -> bool) {
-        self.links.retain(|link, _| is_open(link));
+    pub(super) fn remove(&mut self, link: &LinkId) {
+        self.links.remove(link);
     }
 
     /// Sends the cards that are due. Returns whether it ran out of time and should run again.

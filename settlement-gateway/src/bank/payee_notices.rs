@@ -8,34 +8,66 @@
 //! cursor advances once the phone replies to a sync message sent after the notification, which
 //! shows that the notification arrived.
 //!
+//! Only the connections that a new event or a finished session concerns are looked at, in batches.
+//!
 //! A notification includes the payer's name card. The same task sends each phone its own
 //! ([`super::own_cards`]).
 
-use super::cards::{CardError, CardIssuer};
+mod payees;
+
+use super::cards::{CardError, CardIssuer, Cards};
 use super::handle::{AskBankError, BankHandle};
 use super::own_cards::OwnCards;
-use crate::base::bounds::{CARD_CHECK_INTERVAL, PAYEE_NOTICE_INTERVAL, UNACKED_NOTICES_MAX};
+use crate::base::bounds::{CARD_CHECK_INTERVAL, PAYEE_NOTICE_INTERVAL};
 use crate::base::clock::Clock;
 use crate::storage::journal::{JournalStore, StoreError};
+use futures::future::{OptionFuture, join_all};
 use hundi_journal::input::Input;
 use hundi_journal::news::{
     Cursor, IncomingPayment, NEWS_SECONDS, NoticeBatch, NoticeDelivery, Payee,
 };
-use hundi_journal::past::{EventHistory, Topic};
+use hundi_journal::past::EventHistory;
 use hundi_ledger::id::{AuthorId, BankNumber, NetworkId, PublicKey};
 use hundi_ledger::record::item::{Item, Subject};
 use hundi_node::daemon::Daemon;
 use hundi_node::engine::limits::PUBLISH_ITEMS_MAX;
 use hundi_node::engine::{LinkId, Peer, ask};
+use payees::Payees;
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::sync::Arc;
+use std::collections::{BTreeMap, BTreeSet};
+use std::mem;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
 /// Number of journal events that can be scanned for the cost of looking up one payee's new
 /// payments. Used to choose the cheaper method.
 const EVENTS_PER_LOOKUP: u64 = 8;
+
+/// Payees whose notifications are composed and sent together.
+const PAYEES_PER_BATCH: usize = 128;
+/// Interval between looks at all connections, which find closed ones and make up for missed signals.
+const SWEEP_INTERVAL: Duration = Duration::from_secs(10);
+
+/// Tells the notifier when to run, and which connections have changed.
+#[derive(Debug, Default)]
+pub(crate) struct NoticeSignals {
+    pub(super) wake: Notify,
+    changed: Mutex<BTreeSet<LinkId>>,
+}
+
+impl NoticeSignals {
+    /// Reports that a connection has authenticated or finished a session.
+    pub(super) fn link_changed(&self, link: LinkId) {
+        self.changed.lock().unwrap_or_else(PoisonError::into_inner).insert(link);
+        self.wake.notify_one();
+    }
+
+    fn take(&self) -> BTreeSet<LinkId> {
+        mem::take(&mut self.changed.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+}
 
 /// Task that notifies connected payees of the outcomes of their incoming payments.
 #[derive(Debug)]
@@ -47,24 +79,12 @@ pub(crate) struct PayeeNotifier {
     own_cards: OwnCards,
     network: NetworkId,
     number: BankNumber,
-    /// Signalled when a phone may have finished syncing or a payment may have arrived.
-    wake: Arc<Notify>,
-    links: BTreeMap<LinkId, DeliveryState>,
+    signals: Arc<NoticeSignals>,
+    payees: Payees,
     /// Number of the journal's last event when new events were last checked for connected payees.
     seen: u64,
+    swept_at: Instant,
     clock: Clock,
-}
-
-/// Notification delivery state of one connected payee.
-#[derive(Debug)]
-struct DeliveryState {
-    payee: Payee,
-    /// Journal position up to which notifications were sent, whether acknowledged or not.
-    cursor: Cursor,
-    /// Unacknowledged batches: sequence number, payment count, and the cursor after the batch.
-    sent: VecDeque<(u64, usize, Cursor)>,
-    /// Event number up to which there is nothing left to send to this payee.
-    checked_up_to: u64,
 }
 
 /// Reason that a pass over the connected payees ended early.
@@ -99,20 +119,23 @@ impl PayeeNotifier {
         journal: Arc<dyn JournalStore>,
         cards: CardIssuer,
         (network, number): (NetworkId, BankNumber),
-        wake: Arc<Notify>,
+        signals: Arc<NoticeSignals>,
         clock: Clock,
     ) -> Self {
+        let (own_cards, payees, seen) = Default::default();
+        let swept_at = Instant::now();
         Self {
             daemon,
             bank,
             journal,
             cards,
-            own_cards: OwnCards::default(),
+            own_cards,
             network,
             number,
-            wake,
-            links: BTreeMap::new(),
-            seen: 0,
+            signals,
+            payees,
+            seen,
+            swept_at,
             clock,
         }
     }
@@ -121,12 +144,13 @@ impl PayeeNotifier {
     /// gateway shuts down.
     pub(crate) async fn run(mut self) {
         loop {
-            let woken = tokio::time::timeout(CARD_CHECK_INTERVAL, self.wake.notified()).await;
+            let woken =
+                tokio::time::timeout(CARD_CHECK_INTERVAL, self.signals.wake.notified()).await;
             if woken.is_ok() && matches!(self.notify_all().await, Err(RoundError::Stopping)) {
                 return;
             }
             match self.own_cards.deliver(&self.cards, &self.daemon, self.clock.now()).await {
-                Ok(true) => self.wake.notify_one(),
+                Ok(true) => self.signals.wake.notify_one(),
                 Ok(false) => {}
                 Err(CardError::Bank(AskBankError::Stopping)) => return,
                 Err(error) => tracing::warn!(%error, "name cards are delayed"),
@@ -136,96 +160,77 @@ impl PayeeNotifier {
     }
 
     async fn notify_all(&mut self) -> Result<(), RoundError> {
-        let peers = self.daemon.ask(|engine, _| engine.peers()).await;
-        let mut peers = peers.map_err(|_| RoundError::Stopping)?;
-        peers.retain(|peer| peer.author.is_some_and(|author| author.bank == self.number));
-        self.process_acks(&peers).await?;
-        if !self.links.is_empty() {
-            self.skip_unaffected().await?;
+        self.payees.pending.append(&mut self.signals.take());
+        self.mark_affected().await?;
+        let (mut ready, mut moved) = (Vec::new(), Vec::new());
+        for (link, peer) in self.pending_peers().await? {
+            let author = peer.as_ref().and_then(|peer| peer.author);
+            if self.payees.forget_unless(link, author) {
+                self.own_cards.remove(&link);
+            }
+            let Some(peer) = peer.filter(|_| author.is_none_or(|it| it.bank == self.number)) else {
+                self.payees.pending.remove(&link);
+                continue;
+            };
+            moved.extend(self.payees.acknowledge(link, peer.told));
+            // The end of a session is signalled, but the enrolment of a connected phone is not.
+            if peer.syncing || peer.in_sync.is_none() || !self.payees.is_due(link) {
+                self.payees.pending.remove(&link);
+            } else {
+                ready.extend(author.map(|author| (link, author)));
+            }
         }
-        let can_notify = |it: &DeliveryState| {
-            it.checked_up_to < self.seen.max(1) && it.unacknowledged() < UNACKED_NOTICES_MAX
-        };
-        peers.retain(|peer| {
-            !peer.syncing
-                && peer.in_sync.is_some()
-                && self.links.get(&peer.link).is_none_or(can_notify)
-        });
+        self.move_cursors(moved).await?;
         // Serve connections that were served before, then new ones from newest to oldest, so that a
         // backlog of new connections does not delay a payee who was just paid.
-        peers.sort_by_key(|peer| (!self.links.contains_key(&peer.link), Reverse(peer.link)));
-        let begun = peers.partition_point(|peer| self.links.contains_key(&peer.link));
-        if peers.is_empty() {
-            return Ok(());
-        }
-        let authors: Vec<AuthorId> = peers.iter().filter_map(|peer| peer.author).collect();
-        let query = self.bank.ask(move |bank| {
-            let payees: Vec<Option<Payee>> = authors.iter().map(|it| bank.payee(it)).collect();
-            (payees, bank.past().clone())
-        });
-        let (payees, past) = query.await?;
+        ready.sort_by_key(|(link, _)| (self.payees.cursor(*link).is_none(), Reverse(*link)));
         let since = Instant::now();
-        for (at, (peer, payee)) in peers.iter().zip(payees).enumerate() {
-            if at > begun && payee.is_some() && since.elapsed() > PAYEE_NOTICE_INTERVAL {
-                self.wake.notify_one();
+        for batch in ready.chunks(PAYEES_PER_BATCH) {
+            if self.payees.cursor(batch[0].0).is_none() && since.elapsed() > PAYEE_NOTICE_INTERVAL {
+                self.signals.wake.notify_one();
                 break;
             }
-            if let Some(payee) = payee {
-                self.notify_peer(peer.link, payee, &past).await?;
-            }
+            self.notify(batch.to_vec()).await?;
         }
         Ok(())
     }
 
-    /// Marks payees that the new events do not affect as up to date. With many connections,
-    /// scanning those events once is cheaper than one lookup per payee.
-    async fn skip_unaffected(&mut self) -> Result<(), RoundError> {
-        let (network, last) = (self.network, self.bank.ask(|bank| bank.past().last()).await?);
-        let before = std::mem::replace(&mut self.seen, last);
-        if before == 0
-            || before >= last
-            || last - before > EVENTS_PER_LOOKUP * self.links.len() as u64
-        {
-            return Ok(());
+    /// Looks up the pending connections, or all of them when a sweep is due.
+    async fn pending_peers(&mut self) -> Result<Vec<(LinkId, Option<Peer>)>, RoundError> {
+        let mut links = self.payees.pending.clone();
+        let is_sweep = self.swept_at.elapsed() >= SWEEP_INTERVAL;
+        if is_sweep {
+            self.swept_at = Instant::now();
+            links.extend(self.payees.links());
         }
-        let topics = self.with_journal(move |journal| {
-            let mut topics = BTreeSet::new();
-            let read = journal.read(before + 1, &mut |event| {
-                event.topics(&network, |topic| _ = topics.insert(topic));
-                event.number < last
+        let peers = self.daemon.ask(move |engine, _| {
+            links.extend(is_sweep.then(|| engine.peers()).into_iter().flatten().map(|it| it.link));
+            links.into_iter().map(|link| (link, engine.peer(link))).collect()
+        });
+        peers.await.map_err(|_| RoundError::Stopping)
+    }
+
+    /// Marks the payees that the new events affect. With many connections, scanning those events
+    /// once is cheaper than one lookup per payee.
+    async fn mark_affected(&mut self) -> Result<(), RoundError> {
+        let (network, before) = (self.network, self.seen);
+        let last = self.bank.ask(|bank| bank.past().last()).await?;
+        if last < before || last - before > EVENTS_PER_LOOKUP * self.payees.links().len() as u64 {
+            self.payees.mark_all();
+        } else if last > before {
+            let topics = self.with_journal(move |journal| {
+                let mut topics = Vec::new();
+                let read = journal.read(before + 1, &mut |event| {
+                    event.topics(&network, |topic| topics.push(topic));
+                    event.number < last
+                });
+                read.map(|()| topics)
             });
-            read.map(|()| topics)
-        });
-        let topics = topics.await??;
-        for held in self
-            .links
-            .values_mut()
-            .filter(|it| it.checked_up_to >= before && it.cursor.open.is_empty())
-        {
-            let own = [Topic::Customer(held.payee.customer), Topic::Payee(held.payee.author.key)];
-            if !own.iter().any(|it| topics.contains(it)) {
-                held.checked_up_to = held.checked_up_to.max(last);
-            }
+            let topics = topics.await??;
+            self.payees.mark(topics);
         }
+        self.seen = last;
         Ok(())
-    }
-
-    /// Persists the delivery cursors of acknowledged notifications and forgets closed connections.
-    async fn process_acks(&mut self, peers: &[Peer]) -> Result<(), RoundError> {
-        let told: BTreeMap<LinkId, &Peer> = peers.iter().map(|peer| (peer.link, peer)).collect();
-        self.links.retain(|id, held| {
-            told.get(id).is_some_and(|peer| peer.author == Some(held.payee.author))
-        });
-        self.own_cards.retain(|id| self.links.contains_key(id));
-        let mut moved = Vec::new();
-        for (id, held) in &mut self.links {
-            let acknowledged = told.get(id).map_or(0, |peer| peer.told);
-            while let Some((_, _, cursor)) = held.sent.pop_front_if(|(at, ..)| *at <= acknowledged)
-            {
-                moved.push((held.payee.author.key, cursor));
-            }
-        }
-        self.move_cursors(moved).await
     }
 
     async fn move_cursors(&self, moved: Vec<(PublicKey, Cursor)>) -> Result<(), RoundError> {
@@ -252,169 +257,210 @@ impl PayeeNotifier {
         done.map_err(|_| RoundError::Stopping)
     }
 
-    /// Sends one peer its next batch of payment notifications.
-    async fn notify_peer(
-        &mut self,
-        link: LinkId,
-        payee: Payee,
-        past: &EventHistory,
-    ) -> Result<(), RoundError> {
-        if !self.links.contains_key(&link) {
-            let cursor = self.load_cursor(payee.author.key, past).await?;
-            let delivery_state =
-                DeliveryState { payee, cursor, sent: VecDeque::new(), checked_up_to: 0 };
-            self.links.insert(link, delivery_state);
-            self.own_cards.add(link, payee);
-        }
-        let Some(held) = self.links.get(&link).filter(|held| held.checked_up_to < past.last())
-        else {
-            return Ok(());
-        };
-        let cursor = held.cursor.clone();
-        let (NoticeBatch { paid, more, .. }, NoticeDelivery { items, unnamed, cursor }) =
-            self.compose(payee, cursor, past).await?;
-        let payments = paid.len() - unnamed.len();
-        // A payee is notified only of payments listed in a bank-signed statement (checkpoint),
-        // which has limited room. If some were listed and others (`unnamed`) were not, run again to
-        // get a statement for the rest.
-        let more = more || (payments > 0 && !unnamed.is_empty());
-        if !items.is_empty() {
-            let items = self.with_payers_cards(items).await;
-            let told = self.daemon.command(ask::Tell { link, items }).await;
-            let Some(at) = told.map_err(|_| RoundError::Stopping)? else {
-                return Ok(()); // The peer is syncing again or has disconnected.
-            };
-            tracing::debug!(payments, "payee notified");
-            self.update_link(link, |held| held.sent.push_back((at, payments, cursor.clone())));
-        } else if more && self.links.get(&link).is_some_and(|held| held.sent.is_empty()) {
-            // This page of journal events had nothing for the payee. Save the cursor anyway, so
-            // that the page is not scanned again when the payee reconnects.
-            self.move_cursors(vec![(payee.author.key, cursor.clone())]).await?;
-        }
-        self.update_link(link, |held| {
-            held.cursor = cursor;
-            held.checked_up_to = if more { 0 } else { past.last() };
+    /// Sends each of these peers its next payment notifications.
+    async fn notify(&mut self, peers: Vec<(LinkId, AuthorId)>) -> Result<(), RoundError> {
+        let query = self.bank.ask(move |bank| {
+            let payee = |(link, author)| Some((link, bank.payee(&author)?));
+            (peers.into_iter().filter_map(payee).collect::<Vec<_>>(), bank.past().clone())
         });
-        if more {
-            self.wake.notify_one();
+        let (payees, past) = query.await?;
+        self.add_new(&payees, past.last()).await?;
+        let notices = self.compose(payees, past).await?;
+        let cards = self.payers_cards(&notices).await;
+        let tell = |Notice { link, delivery, .. }: &Notice| {
+            let (link, items) = (*link, self.with_cards(&delivery.items, &cards));
+            OptionFuture::from(
+                (!items.is_empty()).then(|| self.daemon.command(ask::Tell { link, items })),
+            )
+        };
+        let told = join_all(notices.iter().map(tell)).await;
+        let mut moved = Vec::new();
+        for (Notice { link, news, delivery }, told) in notices.into_iter().zip(told) {
+            let payments = news.paid.len() - delivery.unnamed.len();
+            let sent = match told.transpose().map_err(|_| RoundError::Stopping)? {
+                // The peer is syncing again or has disconnected.
+                Some(None) => continue,
+                told => told.flatten().inspect(|_| tracing::debug!(payments, "payee notified")),
+            };
+            // A checkpoint has limited room. If it listed some payments and not others, run again to
+            // get one for the rest.
+            let more = news.more || (payments > 0 && !delivery.unnamed.is_empty());
+            moved.extend(self.payees.advance(
+                link,
+                delivery.cursor,
+                sent.map(|at| (at, payments)),
+                more,
+            ));
+            if more {
+                self.signals.wake.notify_one();
+            }
         }
-        Ok(())
+        self.move_cursors(moved).await
     }
 
-    /// Puts the card of each payer that shows its name directly before that payer's items. Names
-    /// are optional, so a failed lookup does not delay the notification.
-    async fn with_payers_cards(&self, items: Vec<Vec<u8>>) -> Vec<Vec<u8>> {
-        let payer_of = |bytes: &Vec<u8>| match Item::decode(&self.network, bytes).ok()?.subject() {
-            Subject::Author(author) => Some(author.key),
-            Subject::Bank(_) => None,
-        };
-        let payers: Vec<Option<PublicKey>> = items.iter().map(payer_of).collect();
-        let distinct: BTreeSet<PublicKey> = payers.iter().flatten().copied().collect();
+    /// Looks up the cards of the notices' payers. Names are optional, so a failure delays nothing.
+    async fn payers_cards(&self, notices: &[Notice]) -> Cards {
+        let told = notices.iter().filter(|it| !it.delivery.items.is_empty());
+        let payers = told.flat_map(|it| &it.news.paid).map(|paid| paid.header.header.author.key);
+        let payers = Vec::from_iter(payers.collect::<BTreeSet<_>>());
+        if payers.is_empty() {
+            return Cards::new();
+        }
+        let warn = |error: &CardError| tracing::warn!(%error, "payees are notified without names");
+        self.cards.current(payers).await.inspect_err(warn).unwrap_or_default()
+    }
+
+    /// Puts the card of each payer that shows its name directly before that payer's items.
+    fn with_cards(&self, items: &[Vec<u8>], cards: &Cards) -> Vec<Vec<u8>> {
         // The node would drop the items beyond its limit.
         let room = PUBLISH_ITEMS_MAX.saturating_sub(items.len());
-        let cards = self.cards.current(distinct.into_iter().take(room).collect()).await;
-        let warn = |error: &CardError| tracing::warn!(%error, "a payee is notified without names");
-        let mut cards = cards.inspect_err(warn).unwrap_or_default();
-        let mut all = Vec::new();
-        for (payer, item) in payers.into_iter().zip(items) {
-            let card = payer.and_then(|key| cards.remove(&key)).filter(|card| card.is_named());
-            all.extend(card.map(|card| Item::Grant(card).encode()));
-            all.push(item);
+        let (mut all, mut named) = (Vec::new(), BTreeSet::new());
+        for item in items {
+            let decoded =
+                (!cards.is_empty()).then(|| Item::decode(&self.network, item).ok()).flatten();
+            if let Some(Subject::Author(payer)) = decoded.map(|it| it.subject())
+                && let Some(card) = cards.get(&payer.key).filter(|card| card.is_named())
+                && named.len() < room
+                && named.insert(payer.key)
+            {
+                all.push(Item::Grant(card.clone()).encode());
+            }
+            all.push(item.clone());
         }
         all
     }
 
-    fn update_link(&mut self, link: LinkId, change: impl FnOnce(&mut DeliveryState)) {
-        if let Some(held) = self.links.get_mut(&link) {
-            change(held);
+    /// Loads or creates the notification cursors of the devices that have just connected.
+    async fn add_new(&mut self, payees: &[(LinkId, Payee)], last: u64) -> Result<(), RoundError> {
+        let new: Vec<_> =
+            payees.iter().filter(|(it, _)| self.payees.cursor(*it).is_none()).copied().collect();
+        if new.is_empty() {
+            return Ok(());
         }
-    }
-
-    /// Loads or creates the notification cursor of a device that has just connected.
-    async fn load_cursor(&self, key: PublicKey, past: &EventHistory) -> Result<Cursor, RoundError> {
-        let (last, now) = (past.last(), self.clock.now());
-        let (begun, is_new) = self
-            .with_journal(move |journal| {
-                let held = match journal.cursor(&key) {
-                    Err(error) if !error.is_passing() => None,
-                    held => held?,
-                };
-                if let Some(cursor) = held
-                    // Ignore a cursor that points to an event lost in a restore.
-                    && (cursor.told == 0 || journal.decided_at(cursor.told)?.is_some())
-                {
-                    return Ok::<_, StoreError>((cursor, false));
-                }
-                let since = now.saturating_sub(NEWS_SECONDS);
-                Ok((Cursor { told: last_before(journal, since, last)?, ..Cursor::default() }, true))
-            })
-            .await??;
-        if is_new {
+        let since = self.clock.now().saturating_sub(NEWS_SECONDS);
+        let loaded = self.with_journal(move |journal| {
+            let load = |(link, payee): (_, Payee)| {
+                Ok((link, payee, load_cursor(journal, &payee.author.key)?))
+            };
+            let loaded = new.into_iter().map(load).collect::<Result<Vec<_>, StoreError>>()?;
+            let is_any_new = loaded.iter().any(|(.., cursor)| cursor.is_none());
+            let told = if is_any_new { last_before(journal, since, last)? } else { 0 };
+            Ok::<_, StoreError>((loaded, Cursor { told, ..Cursor::default() }))
+        });
+        let ((loaded, first), mut moved) = (loaded.await??, Vec::new());
+        for (link, payee, cursor) in loaded {
             // A device's first notifications cover the past 30 days. Save that starting point now:
             // recomputing it after the phone has long been offline would skip payments.
-            self.move_cursors(vec![(key, begun.clone())]).await?;
+            moved.extend(cursor.is_none().then(|| (payee.author.key, first.clone())));
+            self.payees.add(link, payee, cursor.unwrap_or_else(|| first.clone()));
+            self.own_cards.add(link, payee);
         }
-        Ok(begun)
+        self.move_cursors(moved).await
     }
 
-    /// Builds a payee's next batch of notifications.
+    /// Builds each payee's next batch of notifications.
     ///
     /// A payment can be reported only once the bank has listed it in a signed statement
     /// (checkpoint) for the payer's device. This requests a checkpoint for unlisted payments,
     /// unless one is already due. In that case they are reported on the pass after it is signed.
     async fn compose(
         &self,
-        payee: Payee,
-        cursor: Cursor,
-        past: &EventHistory,
-    ) -> Result<(NoticeBatch, NoticeDelivery), RoundError> {
-        let (network, past, after) = (self.network, past.clone(), past.last());
-        let now = self.clock.now();
-        let (news, told, names) = self
-            .with_journal(move |journal| {
-                let news = past.news(&network, &payee, &cursor);
-                let told = build_notices(journal, &network, &news, now)?;
-                let mut payers: BTreeMap<PublicKey, Vec<IncomingPayment>> = BTreeMap::new();
-                for paid in &told.unnamed {
-                    payers.entry(paid.header.header.author.key).or_default().push(paid.clone());
-                }
-                let names =
-                    payers.into_iter().map(|(key, paid)| (key, past.around(&network, &paid)));
-                let names: Vec<_> = names.collect();
-                Ok::<_, StoreError>((news, told, names))
-            })
-            .await??;
-        if names.is_empty() {
-            return Ok((news, told));
+        payees: Vec<(LinkId, Payee)>,
+        past: EventHistory,
+    ) -> Result<Vec<Notice>, RoundError> {
+        let (network, now, history) = (self.network, self.clock.now(), past.clone());
+        let with_cursor = |(link, payee)| Some((link, payee, self.payees.cursor(link)?.clone()));
+        let payees: Vec<_> = payees.into_iter().filter_map(with_cursor).collect();
+        let notices = self.with_journal(move |journal| {
+            let compose = |(link, payee, cursor)| {
+                let news = history.news(&network, &payee, &cursor);
+                Ok(Notice { link, delivery: build_notices(journal, &network, &news, now)?, news })
+            };
+            payees.into_iter().map(compose).collect::<Result<Vec<_>, StoreError>>()
+        });
+        let mut notices = notices.await??;
+        let mut payers: BTreeSet<PublicKey> =
+            notices.iter().flat_map(Notice::unnamed_payers).collect();
+        if payers.is_empty() {
+            return Ok(notices);
         }
         let query = self.bank.ask(move |bank| {
-            let is_due = |key: &_| bank.authors().get(key).is_some_and(|it| it.due.is_some());
-            names.into_iter().filter(|(key, _)| !is_due(key)).collect::<Vec<_>>()
+            payers.retain(|key| bank.authors().get(key).is_none_or(|it| it.due.is_none()));
+            payers
         });
-        let names = query.await?;
-        if names.is_empty() {
-            return Ok((news, told));
+        let payers = query.await?;
+        // One at a time, because a payer's next checkpoint replaces the one for the payee before.
+        for notice in &mut notices {
+            if notice.unnamed_payers().any(|key| payers.contains(&key)) {
+                self.name_again(notice, &payers, &past).await?;
+            }
         }
-        let again = |(author, names)| Input::NameAgain { author, names, after };
-        match self.bank.handle(names.into_iter().map(again).collect()).await {
+        Ok(notices)
+    }
+
+    /// Has checkpoints signed for a notice's unlisted payments by these payers.
+    async fn name_again(
+        &self,
+        notice: &mut Notice,
+        payers: &BTreeSet<PublicKey>,
+        past: &EventHistory,
+    ) -> Result<(), RoundError> {
+        // The checkpoint that was due may have been signed meanwhile.
+        self.rebuild(notice).await?;
+        let mut unnamed: BTreeMap<PublicKey, Vec<IncomingPayment>> = BTreeMap::new();
+        for paid in &notice.delivery.unnamed {
+            unnamed.entry(paid.header.header.author.key).or_default().push(paid.clone());
+        }
+        unnamed.retain(|payer, _| payers.contains(payer));
+        if unnamed.is_empty() {
+            return Ok(());
+        }
+        let (network, past) = (self.network, past.clone());
+        let inputs = self.with_journal(move |_| {
+            let again = |(author, paid): (_, Vec<_>)| Input::NameAgain {
+                author,
+                names: past.around(&network, &paid),
+                after: past.last(),
+            };
+            unnamed.into_iter().map(again).collect()
+        });
+        match self.bank.handle(inputs.await?).await {
             // A halted bank signs no new settlement statuses, so send only those signed earlier.
-            Err(AskBankError::Refused(_)) => return Ok((news, told)),
+            Err(AskBankError::Refused(_)) => return Ok(()),
             done => done?,
         };
-        self.with_journal(move |journal| {
-            let told = build_notices(journal, &network, &news, now)?;
-            Ok::<_, StoreError>((news, told))
-        })
-        .await?
-        .map_err(RoundError::from)
+        self.rebuild(notice).await
+    }
+
+    async fn rebuild(&self, notice: &mut Notice) -> Result<(), RoundError> {
+        let (network, news, now) = (self.network, notice.news.clone(), self.clock.now());
+        notice.delivery =
+            self.with_journal(move |it| build_notices(it, &network, &news, now)).await??;
+        Ok(())
     }
 }
 
-impl DeliveryState {
-    /// Counts the payments whose notifications are sent but not yet acknowledged.
-    fn unacknowledged(&self) -> usize {
-        self.sent.iter().map(|(_, payments, _)| payments).sum()
+/// One payee's next batch of notifications.
+struct Notice {
+    link: LinkId,
+    news: NoticeBatch,
+    delivery: NoticeDelivery,
+}
+
+impl Notice {
+    fn unnamed_payers(&self) -> impl Iterator<Item = PublicKey> {
+        self.delivery.unnamed.iter().map(|paid| paid.header.header.author.key)
     }
+}
+
+/// Reads a device's cursor, unless it is damaged or points to an event lost in a restore.
+fn load_cursor(journal: &dyn JournalStore, key: &PublicKey) -> Result<Option<Cursor>, StoreError> {
+    let held = match journal.cursor(key) {
+        Err(error) if !error.is_passing() => None,
+        held => held?,
+    };
+    let Some(cursor) = held else { return Ok(None) };
+    Ok((cursor.told == 0 || journal.decided_at(cursor.told)?.is_some()).then_some(cursor))
 }
 
 fn build_notices(

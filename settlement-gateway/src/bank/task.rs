@@ -8,7 +8,7 @@
 //!
 //! A checkpoint is the bank's signed settlement status of one device's payments. Signing waits
 //! until the queue is briefly idle or some seconds have passed, so that one signature covers many
-//! payments.
+//! payments. It does not wait after payments from the mesh.
 //!
 //! Several gateways may share a journal. Each transaction then takes the journal's write lock and
 //! first applies the other gateways' events, so requests always see the latest state.
@@ -20,7 +20,9 @@
 use super::archiver::{Archiver, LoadError, Loaded, apply_event};
 use super::handle::{BankHandle, HandleResult, Request, Step};
 use super::high_water::{HighWater, load_checked};
+use super::mark::Mark;
 use super::pipeline::{PendingParts, Pipeline};
+use super::publisher::{Publication, Publish};
 use super::signer::{PendingSignatures, SigningThread};
 use super::worker::WorkerDied;
 use super::writer::{Batch, Writer, WriterError, append};
@@ -111,11 +113,17 @@ pub fn start(
     journal: Arc<dyn JournalStore>,
     publish: mpsc::Sender<Vec<Vec<u8>>>,
 ) -> (BankHandle, JoinHandle<Result<(), BankTaskError>>) {
+    let publish = move |publication| {
+        if let Publication::Committed { records, .. } = publication {
+            // The caller may not want them any more.
+            drop(publish.blocking_send(records));
+        }
+    };
     start_monitored(
         loaded,
         Arc::new(keys),
         journal,
-        publish,
+        Arc::new(publish),
         Arc::new(Monitor::new(Clock::system())),
         None,
     )
@@ -127,7 +135,7 @@ pub(crate) fn start_monitored(
     (bank, tally): Loaded,
     keys: Arc<Keys>,
     journal: Arc<dyn JournalStore>,
-    publish: mpsc::Sender<Vec<Vec<u8>>>,
+    publish: Publish,
     monitor: Arc<Monitor>,
     high_water: Option<Arc<HighWater>>,
 ) -> (BankHandle, JoinHandle<Result<(), BankTaskError>>) {
@@ -158,7 +166,7 @@ struct BankThread {
     bank: Bank,
     keys: Arc<Keys>,
     journal: Arc<dyn JournalStore>,
-    publish: mpsc::Sender<Vec<Vec<u8>>>,
+    publish: Publish,
     inbox: mpsc::Receiver<Request>,
     monitor: Arc<Monitor>,
     clock: Clock,
@@ -200,7 +208,7 @@ impl Group {
         });
         let submissions = steps.filter_map(|step| match step {
             Step::Submission(submission, _) => Some(submission),
-            Step::Input(_) | Step::Computed(_) | Step::RequireUnused(_) => None,
+            _ => None,
         });
         submissions.collect()
     }
@@ -277,17 +285,17 @@ impl BankThread {
         let mut pause = RELOAD_PAUSE_MIN;
         loop {
             thread::sleep(pause);
-            match load_checked(&self.journal, (&network, number), self.high_water.as_deref()) {
-                Ok(((bank, tally), records)) => {
+            let loaded =
+                load_checked(&self.journal, (&network, number), self.high_water.as_deref());
+            match loaded.and_then(|it| Ok((Mark::read(&*self.journal, it.0.events())?, it))) {
+                Ok((last, (bank, tally))) => {
                     tracing::warn!(events = bank.events(), "the journal is available again");
                     let penalty = self.bank.penalty();
                     self.bank = bank;
                     self.bank.set_penalty(penalty);
                     self.monitor.reloads.fetch_add(1, Ordering::SeqCst);
                     self.monitor.reset(tally, &self.bank);
-                    // Republish all signed records: this gateway's peers have missed any that were
-                    // committed while it could not reach the journal.
-                    drop(self.publish.blocking_send(records));
+                    (self.publish)(Publication::Reloaded(last));
                     return Ok(());
                 }
                 Err(LoadError::Store(error)) if error.is_passing() && !self.inbox.is_closed() => {
@@ -390,7 +398,9 @@ impl BankThread {
         let each = EVENTS_PER_CHECKPOINT.saturating_sub(self.overdue().unwrap_or(0)).max(1);
         let proportional = self.batch.events() / usize::try_from(each).unwrap_or(1);
         let least = if self.idle { CHECKPOINTS_WHEN_IDLE } else { CHECKPOINTS_PER_COMMIT_MIN };
-        let drafts = self.bank.draft_checkpoints(random()?, &self.keys, proportional.max(least));
+        let awaited = if self.batch.awaits_checkpoints { self.batch.items } else { 0 };
+        let most = proportional.max(least).max(awaited);
+        let drafts = self.bank.draft_checkpoints(random()?, &self.keys, most);
         self.signing = Some(signer.begin(drafts)?);
         Ok(())
     }
@@ -445,6 +455,8 @@ impl BankThread {
             self.high_water.iter().for_each(|it| it.observe(&unit.events));
             self.monitor.apply_events(&unit.events, &self.bank);
             self.batch.remote_records.extend(unit.records);
+            self.batch.remote_last =
+                unit.events.last().map(Mark::from_event).or(self.batch.remote_last);
         }
         Ok(())
     }
@@ -538,6 +550,10 @@ impl BankThread {
                     let input = build(&self.bank);
                     self.decide_input(now, entropy, input).map(with_events)
                 }
+                Step::SignCheckpoints => {
+                    self.batch.awaits_checkpoints = true;
+                    continue;
+                }
                 Step::RequireUnused(_) if self.bank.fault().is_some() => Err(HandleError::Stopped),
                 Step::RequireUnused(id) => {
                     match self.bank.past().record(&self.bank.network().id(), id) {
@@ -621,7 +637,9 @@ impl BankThread {
         self.idle |= self.last_event_at.elapsed() >= CHECKPOINT_READ_ONLY_DELAY;
         // Sign settlement statuses (checkpoints) in parallel with the commit. Overdue ones are
         // signed even under load, so that continuous traffic cannot postpone them forever.
-        if self.overdue().is_some() || self.idle && self.due().is_some() {
+        if self.overdue().is_some()
+            || (self.idle || self.batch.awaits_checkpoints) && self.due().is_some()
+        {
             self.begin_signing(signer)?;
         }
         self.monitor.apply_events(&self.batch.unit.events, &self.bank);

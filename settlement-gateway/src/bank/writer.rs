@@ -3,6 +3,8 @@
 //! working during a commit; batches that queue up meanwhile are committed together.
 
 use super::handle::{HandleResult, SendReply};
+use super::mark::Mark;
+use super::publisher::{Publication, Publish};
 use super::worker::Worker;
 use crate::base::bounds::{UNIT_EVENTS_MAX, WRITER_QUEUE_MAX};
 use crate::storage::journal::{StoreError, Unit};
@@ -31,6 +33,10 @@ pub(crate) struct Batch {
     /// Records signed by other gateways that share the journal, to be published to this one's
     /// peers.
     pub(crate) remote_records: Vec<Vec<u8>>,
+    /// The last event of those gateways.
+    pub(crate) remote_last: Option<Mark>,
+    /// Whether somebody waits for the checkpoints that this batch makes due.
+    pub(crate) awaits_checkpoints: bool,
 }
 
 impl Batch {
@@ -40,6 +46,7 @@ impl Batch {
         self.replies.append(&mut other.replies);
         self.query_replies.append(&mut other.query_replies);
         self.remote_records.append(&mut other.remote_records);
+        self.remote_last = other.remote_last.or(self.remote_last);
     }
 }
 
@@ -79,7 +86,7 @@ impl Writer {
         ahead: impl Fn(&[Event]) + Send + 'static,
         append: impl Fn(&Unit) -> Result<(), StoreError> + Send + 'static,
         monitor: Arc<Monitor>,
-        publish: mpsc::Sender<Vec<Vec<u8>>>,
+        publish: Publish,
     ) -> io::Result<Self> {
         let watch = Arc::clone(&monitor);
         let work = move |inbox| WriterState { ahead, append, monitor, publish }.work(inbox);
@@ -135,7 +142,7 @@ struct WriterState<B, A> {
     ahead: B,
     append: A,
     monitor: Arc<Monitor>,
-    publish: mpsc::Sender<Vec<Vec<u8>>>,
+    publish: Publish,
 }
 
 impl<B: Fn(&[Event]), A: Fn(&Unit) -> Result<(), StoreError>> WriterState<B, A> {
@@ -176,7 +183,14 @@ impl<B: Fn(&[Event]), A: Fn(&Unit) -> Result<(), StoreError>> WriterState<B, A> 
 
     /// Commits a batch, then sends its replies and publishes its records.
     fn write(&self, batch: Batch) -> Result<(), StoreError> {
-        let Batch { mut unit, replies, query_replies: answers, remote_records: heard, .. } = batch;
+        let Batch {
+            mut unit,
+            replies,
+            query_replies: answers,
+            remote_records: heard,
+            remote_last,
+            ..
+        } = batch;
         self.monitor.start_commit();
         let spans = replies.iter().map(|(.., span)| span);
         let traced: Vec<_> = spans.map(|it| Part::begin(it, "unit_of_work")).collect();
@@ -192,9 +206,9 @@ impl<B: Fn(&[Event]), A: Fn(&Unit) -> Result<(), StoreError>> WriterState<B, A> 
         let mut records = mem::take(&mut unit.records);
         records.extend(heard);
         if !records.is_empty() {
-            // Sending fails only if the publishing task has stopped. Nothing is lost: the gateway
-            // republishes all signed records from the journal at its next start.
-            drop(self.publish.blocking_send(records));
+            let marks = unit.events.last().map(Mark::from_event).into_iter().chain(remote_last);
+            let last = marks.max_by_key(|mark| mark.event);
+            (self.publish)(Publication::Committed { records, last });
         }
         Ok(())
     }
@@ -232,7 +246,12 @@ mod tests {
             begin.send(unit.records.clone()).unwrap();
             ended.lock().unwrap().recv().unwrap()
         };
-        let (publish, published) = mpsc::channel(4);
+        let (sender, published) = mpsc::channel(4);
+        let publish = Arc::new(move |publication| {
+            if let Publication::Committed { records, .. } = publication {
+                drop(sender.blocking_send(records));
+            }
+        });
         let writer = Writer::start(
             |_| (),
             append,

@@ -112,6 +112,8 @@ pub(crate) const PAGE_EVENTS: usize = 16_384;
 
 /// Minimum events between snapshots. Replaying this many at startup takes about a second.
 pub(crate) const SNAPSHOT_EVENTS_MIN: usize = 262_144;
+/// Maximum events between snapshots, so that replaying them leaves room in a 30-second failover.
+pub(crate) const SNAPSHOT_EVENTS_MAX: usize = 4 * SNAPSHOT_EVENTS_MIN;
 
 /// Bytes of a ledger snapshot that cost as much to write as one journal event. Used to save large
 /// snapshots less often.

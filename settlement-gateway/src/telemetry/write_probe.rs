@@ -117,7 +117,6 @@ mod tests {
     use crate::storage::journal::embedded::Embedded;
     use crate::telemetry::health::{Monitor, Phase};
     use std::sync::Arc;
-    use tokio::sync::mpsc;
 
     #[tokio::test(flavor = "multi_thread")]
     async fn without_room_a_bank_decides_nothing_and_answers_questions() {
@@ -133,10 +132,15 @@ mod tests {
         monitor.writes.watch(vec![local]);
         monitor.set_operations_file_error(Some("no such disk".to_owned()));
         assert_eq!(monitor.snapshot().failing_checks, [JOURNAL, OPERATIONS_FILE]);
-        let (publish, _inbox) = mpsc::channel(4);
         let loaded = load(&journal, &network(), BANK).unwrap();
-        let (bank, task) =
-            start_monitored(loaded, Arc::new(keys()), journal, publish, Arc::clone(&monitor), None);
+        let (bank, task) = start_monitored(
+            loaded,
+            Arc::new(keys()),
+            journal,
+            Arc::new(drop),
+            Arc::clone(&monitor),
+            None,
+        );
         let unwritable = bank.handle(founding()).await;
         assert!(matches!(unwritable, Err(AskBankError::Away)), "{unwritable:?}");
         assert_eq!(bank.ask(|bank| bank.events()).await.unwrap(), 0);

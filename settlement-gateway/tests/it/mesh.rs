@@ -1,6 +1,7 @@
 //! The gateway on the mesh: a payment that a device carries settles, and the outcome comes back.
 
 use crate::client::Api;
+use crate::command_line::{self, Process, connect};
 use crate::desk::{deed, member};
 use crate::gateway::{Running, audited, balance, init, open, until};
 use hundi_ledger::id::AuthorId;
@@ -184,6 +185,36 @@ async fn a_node_that_is_dialled_is_met_until_it_is_out_of_reach() {
     other.stop().await;
     task.await.unwrap().unwrap();
     gateway.stop().await;
+}
+
+#[test]
+fn start_compares_all_records_only_if_the_mesh_store_has_no_cursor() {
+    let parent = tempfile::tempdir().unwrap();
+    let dir = parent.path().join("bank");
+    command_line::init(&dir);
+    // Returns how many full comparisons there have been.
+    let run = |seed: u8| {
+        let process = Process::start_with(&dir, &[], &[("RUST_LOG", "hundi_gateway::bank=info")]);
+        let (api, frozen) = (connect(&dir), json!(seed));
+        let (phone, _) = open(&api, "Asha", seed, 1_000, 900);
+        api.ok("/v1/freezes", &json!({ "author": phone.author.to_string() }));
+        until(&api, "/v1/status", |it| it["mesh"]["alerts"] == frozen);
+        assert_eq!(process.stop(), Some(0));
+        std::fs::read_to_string(dir.join("log")).unwrap().matches("comparing all records").count()
+    };
+    assert_eq!([run(1), run(2)], [1, 1]);
+
+    // An older store continues from its own cursor.
+    let (store, copy) = (Home::open(&dir).unwrap().store(), parent.path().join("copy"));
+    let copied = std::process::Command::new("cp").arg("-a").arg(&store).arg(&copy).status();
+    assert!(copied.unwrap().success());
+    assert_eq!(run(3), 1);
+    std::fs::remove_dir_all(&store).unwrap();
+    std::fs::rename(&copy, &store).unwrap();
+    assert_eq!(run(4), 1);
+
+    std::fs::remove_dir_all(&store).unwrap();
+    assert_eq!([run(5), run(6)], [2, 2]);
 }
 
 /// Asks again and again until it holds.

@@ -4,6 +4,7 @@
 //! limits and the next sequence numbers.
 
 use super::WriteError;
+use crate::bank::mark::Mark;
 use crate::storage::journal::JournalStore;
 use hundi_node::container;
 use std::fs::{self, File};
@@ -36,6 +37,25 @@ pub(crate) fn read(file: &Path) -> io::Result<Vec<Vec<u8>>> {
         }
     }
     Ok(records)
+}
+
+/// The file that marks a journal event which is at least as new as every stored record.
+fn mark_path(file: &Path) -> PathBuf {
+    volume_path(file, 1).with_added_extension("mark")
+}
+
+/// Like [`read`], but returns nothing if the journal has the marked event, and so all the records.
+pub(crate) fn read_unless_known(
+    file: &Path,
+    journal: &dyn JournalStore,
+) -> io::Result<Vec<Vec<u8>>> {
+    let mark =
+        fs::read(mark_path(file)).ok().and_then(|it| serde_json::from_slice::<Mark>(&it).ok());
+    if mark.is_some_and(|mark| mark.is_in(journal).unwrap_or(false)) {
+        Ok(Vec::new())
+    } else {
+        read(file)
+    }
 }
 
 /// Replaces each volume atomically. New records push others into later volumes, so the last is
@@ -75,7 +95,18 @@ impl SidecarWriter {
         if version == self.version || !is_last && self.next.is_some_and(|next| began < next) {
             return Ok(());
         }
-        write(file, &journal.records()?)?;
+        let (records, mut last) = (journal.records()?, None);
+        journal.read(version.0, &mut |event| {
+            last = Some(event);
+            true
+        })?;
+        // The mark must never be older than the records.
+        let mut mark = File::create(mark_path(file))?;
+        mark.write_all(
+            &serde_json::to_vec(&last.as_ref().map(Mark::from_event)).map_err(io::Error::from)?,
+        )?;
+        mark.sync_all()?;
+        write(file, &records)?;
         *self = Self {
             version,
             next: Some(began + MIN_INTERVAL.max(began.elapsed() * INTERVAL_FACTOR)),

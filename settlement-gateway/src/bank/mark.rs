@@ -1,0 +1,34 @@
+//! A reference to one journal event, by which a gateway recognises the journal that it last saw.
+
+use crate::storage::journal::{JournalStore, StoreError};
+use hundi_journal::event::Event;
+use serde::{Deserialize, Serialize};
+
+/// An event's number, timestamp and hash. The hash is needed because a journal that lost events
+/// reuses their numbers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Mark {
+    pub(crate) event: u64,
+    pub(crate) at: u64,
+    hash: [u8; 32],
+}
+
+impl Mark {
+    pub(crate) fn from_event(event: &Event) -> Self {
+        Self { event: event.number, at: event.at, hash: blake3::hash(&event.encode()).into() }
+    }
+
+    /// Marks journal event `number`, or returns `None` if it does not exist.
+    pub(crate) fn read(
+        journal: &dyn JournalStore,
+        number: u64,
+    ) -> Result<Option<Self>, StoreError> {
+        let event = journal.event(number)?.filter(|event| event.number == number);
+        Ok(event.as_ref().map(Self::from_event))
+    }
+
+    /// Whether the journal has the marked event.
+    pub(crate) fn is_in(&self, journal: &dyn JournalStore) -> Result<bool, StoreError> {
+        Ok(Self::read(journal, self.event)? == Some(*self))
+    }
+}
