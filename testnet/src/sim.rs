@@ -18,6 +18,7 @@ pub mod couriers;
 pub mod coverage;
 mod device;
 mod disk;
+pub(crate) mod district;
 mod event;
 pub mod fault;
 mod gateway;

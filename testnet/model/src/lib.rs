@@ -5,8 +5,8 @@
 //! claim-until one by one, and a gateway may crash between any two steps. [`cast`] says who is
 //! there, [`book`] what is durable, [`rule`] what the bank decides, [`world`] what may happen,
 //! [`properties`] what must hold, and [`bug`] how it can be broken, so that each property is seen
-//! to fail. [`limits`], [`market`] and [`holds`] are three models more: of how a standing limit goes on, of a
-//! cheat that renews it, and of held shares.
+//! to fail. [`limits`], [`market`], [`holds`] and [`villages`] are four models more: of how a standing
+//! limit goes on, of a cheat that renews it, of held shares, and of what crosses a village's boundary.
 //!
 //! It imports none of ours, so that it can disagree with the journal. It follows the design, and
 //! where that is silent (a contradiction that comes too late, a review that opens again) what the
@@ -21,4 +21,5 @@ pub mod limits;
 pub mod market;
 pub mod properties;
 pub mod rule;
+pub mod villages;
 pub mod world;

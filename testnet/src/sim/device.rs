@@ -88,6 +88,8 @@ pub(super) struct Device {
     pub(super) ignores_read_errors: bool,
     /// What the driver tells the engine before the first input of each life.
     pub(super) at_start: Control,
+    /// The number of the village that it then joins.
+    pub(super) village: Option<u32>,
     is_new_life: bool,
     verifier: SharedVerifier,
 }
@@ -119,6 +121,7 @@ impl Device {
             sends_early: false,
             ignores_read_errors: false,
             at_start: Control::Budget { bytes_per_day: None },
+            village: None,
             is_new_life: false,
             verifier,
         }
@@ -213,6 +216,10 @@ impl Device {
         let mut ready = Vec::new();
         if mem::take(&mut self.is_new_life) {
             ready = self.control(now_ms, self.at_start.clone(), trace);
+            if let Some(village) = self.village {
+                let id = Some((u64::from(village) + 1).to_le_bytes());
+                ready.extend(self.control(now_ms, Control::Village { id }, trace));
+            }
         }
         let shown = self.clock.shows(now_ms);
         let entropy = self.entropy.bytes();

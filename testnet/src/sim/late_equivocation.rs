@@ -62,7 +62,7 @@ pub(crate) fn run(seed: u64, releases: Releases, sync_minutes: u32) -> Result<Lo
     Ok(Losses { accepted: accepted - 1, lost: accepted - settled })
 }
 
-fn pay_limit(world: &mut World, payer: u32, payee: u32) {
+pub(super) fn pay_limit(world: &mut World, payer: u32, payee: u32) {
     world.ask(payee, payer, LIMIT);
     for shown in world.read_requests() {
         world.pay(shown);
@@ -73,7 +73,7 @@ fn pay_limit(world: &mut World, payer: u32, payee: u32) {
 }
 
 /// Connects phones to the gateway for one minute.
-fn go_online(world: &mut World, phones: impl IntoIterator<Item = u32>) {
+pub(super) fn go_online(world: &mut World, phones: impl IntoIterator<Item = u32>) {
     for phone in phones {
         world.begin_uplink(phone, GATEWAY, 100);
     }
@@ -82,7 +82,7 @@ fn go_online(world: &mut World, phones: impl IntoIterator<Item = u32>) {
 }
 
 /// Counts the payments that were accepted, and those of them that are settled.
-fn count(world: &World) -> (u64, u64) {
+pub(super) fn count(world: &World) -> (u64, u64) {
     let accepted = world.truth.payments.iter().filter(|(_, it)| it.accepted_by.is_some());
     let outcomes = accepted.map(|(id, _)| world.truth.books[0].outcomes.get(id));
     outcomes.fold((0, 0), |(accepted, settled), outcome| {

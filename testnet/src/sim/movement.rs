@@ -30,6 +30,8 @@ pub(super) struct Mover {
     dice: Dice,
     habit: Habit,
     village: u32,
+    /// The village with the market or the workplace.
+    market: u32,
     away: bool,
     from: Point,
     to: Point,
@@ -53,7 +55,25 @@ impl Mover {
         };
         let leaves_ms = dice.between(0, 600_000);
         let (from, to, left_ms, arrives_ms) = (at, at, 0, 0);
-        Self { dice, habit, village, away: false, from, to, left_ms, arrives_ms, leaves_ms }
+        Self {
+            dice,
+            habit,
+            village,
+            market: 0,
+            away: false,
+            from,
+            to,
+            left_ms,
+            arrives_ms,
+            leaves_ms,
+        }
+    }
+
+    /// Has a villager go to the middle one of every `count` villages, instead of the town.
+    pub(super) fn use_local_market(&mut self, count: u32) {
+        if self.habit == Habit::Villager {
+            self.market = self.village / count * count + count / 2;
+        }
     }
 
     /// Where it is at a time that is not before the last one asked about.
@@ -75,7 +95,7 @@ impl Mover {
         let (village, cm_per_s, stays_ms) = match self.habit {
             Habit::Stays => return,
             Habit::Villager if !self.away && self.dice.percent(6) => {
-                (0, 130, self.dice.between(10, 40) * minute)
+                (self.market, 130, self.dice.between(10, 40) * minute)
             }
             Habit::Villager => (self.village, 130, self.dice.between(1, 8) * minute),
             Habit::Commuter => {
@@ -87,7 +107,7 @@ impl Mover {
                 (there, 1_200, self.dice.between(1, 4) * minute)
             }
         };
-        self.away = !self.away && village == 0;
+        self.away = !self.away && village == self.market;
         self.from = self.to;
         self.to = spot(&mut self.dice, village, radio);
         let way = distance_squared(self.from, self.to).isqrt();

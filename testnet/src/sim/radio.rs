@@ -359,8 +359,13 @@ impl World {
         if self.is_swallowed(node, &bytes) {
             return;
         }
-        if self.filters(node) {
-            // It forwards no gossip, and answers whoever hands in an entry.
+        if let Some(engine) =
+            self.nodes[node as usize].device.engine.as_ref().filter(|it| !it.gossips())
+        {
+            // Gossip would bypass a gateway's filter and a village's boundary.
+            if engine.is_foreign(LinkId(id)) {
+                return;
+            }
             let bytes = [&[TAG_ITEM], bytes.as_slice()].concat();
             return self.input(node, Input::Message { link: LinkId(id), bytes });
         }

@@ -42,6 +42,8 @@ pub(super) enum Purpose {
     Releases,
     /// Whether a node is.
     Release(u32),
+    /// Whether phones know their villages.
+    Villages,
 }
 
 impl Purpose {
@@ -63,6 +65,7 @@ impl Purpose {
             Purpose::Operator(number) => (13, number),
             Purpose::Releases => (14, 0),
             Purpose::Release(number) => (15, number),
+            Purpose::Villages => (16, 0),
         };
         let [a, b, c, d] = u32::to_le_bytes(number);
         [tag, a, b, c, d]

@@ -5,7 +5,7 @@
 use super::random::{Dice, Purpose};
 use super::scenario::Scenario;
 use super::world::World;
-use anyhow::{Result, bail};
+use anyhow::{Context, Result};
 use hundi_engine::control::{FullSync, LinkRole};
 use hundi_engine::{Control, LinkId};
 use hundi_ledger::id::BankNumber;
@@ -20,6 +20,8 @@ const BUDGET_BYTES_PER_DAY: u32 = 700_000;
 pub(crate) struct Releases {
     pub(crate) earlier_phones_percent: u64,
     pub(crate) earlier_gateways_percent: u64,
+    /// Whether the bank has assigned the other phones to their villages.
+    has_villages: bool,
 }
 
 impl Releases {
@@ -29,13 +31,24 @@ impl Releases {
     pub(crate) const MIXED: Self = Self::new(50, 0);
 
     const fn new(earlier_phones_percent: u64, earlier_gateways_percent: u64) -> Self {
-        Self { earlier_phones_percent, earlier_gateways_percent }
+        Self { earlier_phones_percent, earlier_gateways_percent, has_villages: false }
     }
 
-    /// The default mix.
-    pub(super) fn drawn(seed: u64) -> Self {
+    pub(crate) const fn with_villages(self) -> Self {
+        Self { has_villages: true, ..self }
+    }
+
+    /// The default mix. Scenarios that were recorded before villages have none.
+    pub(super) fn drawn(seed: u64, scenario: &Scenario) -> Self {
         let mixes = [Self::CURRENT, Self::CURRENT, Self::MIXED, Self::new(50, 50)];
-        Dice::new(seed, Purpose::Releases).pick(&mixes).unwrap_or(Self::CURRENT)
+        let mix = Dice::new(seed, Purpose::Releases).pick(&mixes).unwrap_or(Self::CURRENT);
+        let has_villages = scenario.visits && Dice::new(seed, Purpose::Villages).percent(40);
+        Self { has_villages, ..mix }
+    }
+
+    /// The village that a phone of this release is in. Some have not been online to learn theirs.
+    pub(super) fn village(self, scenario: &Scenario, phone: u32) -> Option<u32> {
+        (self.has_villages && phone % 11 != 10).then_some(phone % scenario.radio.villages)
     }
 
     /// What a node's driver says after each start. `gateway_of` is none for a phone.
@@ -121,9 +134,12 @@ pub(crate) fn compare(
 ) -> Result<()> {
     let mut world = World::with_releases(seed, scenario.clone(), None, releases)?;
     super::live(&mut world);
-    if let Some(violation) = &world.violation {
-        bail!("seed {seed} with {releases:?}: {violation}");
-    }
+    add_outcomes(&world, total).with_context(|| format!("seed {seed} with {releases:?}"))
+}
+
+/// Adds the payees' outcomes of a run that has ended.
+pub(super) fn add_outcomes(world: &World, total: &mut PayeeOutcomes) -> Result<()> {
+    world.still_holds()?;
     for (id, payment) in &world.truth.payments {
         let is_honest = payment.payee.is_some_and(|it| world.nodes[it as usize].is_honest());
         let at = world.hosts.iter().position(|host| host.number == payment.author.bank);

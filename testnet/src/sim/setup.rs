@@ -24,7 +24,7 @@ use super::witness::Witness;
 use super::world::{Node, Phase, World};
 use anyhow::{Context, Result};
 use hundi_engine::ask;
-use hundi_engine::{Command, Config};
+use hundi_engine::{Command, Config, Control};
 use hundi_journal::account::CustomerId;
 use hundi_journal::input::{Input, Operation, OperationKind};
 use hundi_ledger::id::BankNumber;
@@ -42,7 +42,8 @@ const PAGE_SCOPE_BITS: u8 = 64;
 impl World {
     /// The world of a seed at its first moment.
     pub(super) fn new(seed: u64, scenario: Scenario, canary: Option<Bug>) -> Result<Self> {
-        Self::with_releases(seed, scenario, canary, Releases::drawn(seed))
+        let releases = Releases::drawn(seed, &scenario);
+        Self::with_releases(seed, scenario, canary, releases)
     }
 
     pub(super) fn with_releases(
@@ -121,6 +122,9 @@ impl World {
         let site = phone.is_none().then_some(node % u32::from(self.scenario.banks));
         let gateway_of = site.map(|bank| BankNumber(bank as u16 + 1));
         device.at_start = releases.controls(self.seed, node, gateway_of);
+        let is_current = |_: &u32| device.at_start != Control::EarlierRelease;
+        device.village =
+            phone.filter(is_current).and_then(|it| releases.village(&self.scenario, it));
         device.sends_early = self.canary == Some(Bug::SendsBeforePersist);
         device.ignores_read_errors = self.canary == Some(Bug::IgnoresReadErrors);
         device.disk.lies = self.canary == Some(Bug::LyingDisk);

@@ -1,9 +1,10 @@
-//! Standing limits and held shares: every state of the sound rules, and a run against every bug.
+//! Standing limits, held shares and villages: every state of the sound rules, and a run against every bug.
 
 use hundi_model::holds::format2::{self, JournalHolds};
 use hundi_model::holds::{self, Holds};
 use hundi_model::limits::{self, Limits};
 use hundi_model::market::{self, Market};
+use hundi_model::villages::{self, Villages};
 use stateright::{Checker, HasDiscoveries, Model};
 use std::collections::BTreeSet;
 use std::fmt::Debug;
@@ -85,5 +86,20 @@ fn holds_in_the_journal_keep_their_laws_through_any_upgrade() {
         (format2::Bug::ExpiresWithoutTerms, holds::FROZEN),
     ] {
         breaks(JournalHolds { bug: Some(bug) }, law);
+    }
+}
+
+#[test]
+#[ignore = "long: every reachable state"]
+fn villages_converge_and_alerts_cross_in_every_state() {
+    holds(Villages::default());
+    for (bug, law) in [
+        (villages::Bug::ReconcilesGuests, villages::EXPIRES),
+        (villages::Bug::IgnoresGuestEntries, villages::CONVERGES),
+        (villages::Bug::ForwardsOthers, villages::BOUNDED),
+        (villages::Bug::PayerOptsOut, villages::CARRIED),
+        (villages::Bug::LocalAlerts, villages::ALERTS),
+    ] {
+        breaks(Villages::with(bug), law);
     }
 }

@@ -89,25 +89,48 @@ impl World {
                 }
             }
         }
-        // No core crosses a filtering gateway or a small phone, so each side needs its own chain.
+        // No core crosses a filtering gateway, a small phone or a village's boundary. So each component
+        // needs its own chain, and its own way to the bank.
         let is_whole = |node: &u32| {
             let engine = self.nodes[*node as usize].device.engine.as_ref();
             engine.is_some_and(|engine| engine.replica().scope().bits() == 0)
         };
-        let (sites, phones): (Vec<u32>, Vec<u32>) =
-            honest.iter().copied().filter(is_whole).partition(|it| *it < self.scenario.gateways);
-        for pair in sites.windows(2).chain(phones.windows(2)) {
-            if linked.insert((pair[0], pair[1])) {
-                self.begin_link([pair[0], pair[1]], false, 10, 250_000);
+        let has_villages = self.nodes.iter().any(|node| node.device.village.is_some());
+        let mut pairs = Vec::new();
+        for nodes in self.components() {
+            let (whole, small): (Vec<u32>, Vec<u32>) = nodes.into_iter().partition(is_whole);
+            pairs.extend(whole.windows(2).map(|pair| (pair[0], pair[1])));
+            let hub = whole.first().copied().unwrap_or(0);
+            pairs.extend(
+                small
+                    .into_iter()
+                    .chain([0])
+                    .filter(|_| has_villages)
+                    .map(|it| (it.min(hub), it.max(hub))),
+            );
+        }
+        for (one, other) in pairs {
+            if one != other && linked.insert((one, other)) {
+                self.begin_link([one, other], false, 10, 250_000);
             }
         }
     }
 
     /// Honest nodes with the same number must converge. A filtering gateway withholds from phones
-    /// what does not concern them.
+    /// what does not concern them, and each village has its own members.
     pub(in super::super) fn component(&self, node: u32) -> u32 {
         let is_filtered = (0..self.scenario.gateways).any(|site| self.filters(site));
-        u32::from(is_filtered && node < self.scenario.gateways)
+        let village = self.nodes[node as usize].device.village.map(|village| 2 + village);
+        village.unwrap_or(u32::from(is_filtered && node < self.scenario.gateways))
+    }
+
+    /// The honest nodes, by component.
+    fn components(&self) -> Vec<Vec<u32>> {
+        let mut components: BTreeMap<u32, Vec<u32>> = BTreeMap::new();
+        for node in self.honest_nodes() {
+            components.entry(self.component(node)).or_default().push(node);
+        }
+        components.into_values().collect()
     }
 
     /// What is not as it must be in the end, if anything is not.
@@ -119,9 +142,7 @@ impl World {
         if let Some(bank) = self.hosts.iter().position(|host| host.is_stopped()) {
             return Some((Invariant::NoLoss, format!("bank {bank} has stopped")));
         }
-        let (sites, phones): (Vec<u32>, Vec<u32>) =
-            honest.iter().partition(|node| self.component(**node) > 0);
-        let disagreement = || self.disagreement(&sites).or_else(|| self.disagreement(&phones));
+        let disagreement = || self.components().iter().find_map(|nodes| self.disagreement(nodes));
         if let Some(what) = self.missing_alert(&honest).or_else(disagreement) {
             return Some(what);
         }
@@ -146,7 +167,7 @@ impl World {
         Some((Invariant::Evidence, format!("nodes {first} and {other} hold other alerts")))
     }
 
-    /// I1 and I6: one core and one opinion about who is proven.
+    /// I1 and I6: one core and one opinion about who is proven. In a village, only members count.
     fn disagreement(&self, honest: &[u32]) -> Option<(Invariant, String)> {
         let engines = honest.iter().filter_map(|node| {
             let at = &self.nodes[*node as usize];
@@ -156,7 +177,12 @@ impl World {
         let engines: Vec<_> = engines.collect();
         let whole: Vec<_> = engines.iter().filter(|(_, whole, _)| *whole).collect();
         let (first, _, engine) = whole.first()?;
-        let proven = |engine: &hundi_engine::Engine| engine.status().proven;
+        let is_village = self.nodes[*first as usize].device.village.is_some();
+        let proven = |engine: &hundi_engine::Engine| {
+            let mut proven = engine.status().proven;
+            proven.retain(|author| !is_village || engine.replica().is_member(author));
+            proven
+        };
         let held = proven(engine);
         // A small phone needs only the live alerts.
         let other = whole.iter().find(|(_, _, it)| proven(it) != held);
@@ -169,7 +195,9 @@ impl World {
                 format!("{author} contradicts itself on honest disks, and nobody has a proof");
             return Some((Invariant::Evidence, what));
         }
-        if let Some((other, ..)) = whole.iter().find(|(_, _, it)| it.digest() != engine.digest()) {
+        let digest = engine.advertised_digest();
+        if let Some((other, ..)) = whole.iter().find(|(_, _, it)| it.advertised_digest() != digest)
+        {
             let missing = self.difference(*first, *other).chain(self.difference(*other, *first));
             let missing: Vec<String> = missing.take(4).collect();
             let what = format!("nodes {first} and {other} hold other cores: {missing:?}");

@@ -37,6 +37,8 @@ impl Witness {
             });
         }
         let keys = if whole { engine.keys(disk) } else { Vec::new() };
+        // The nodes of a village agree only on its members.
+        let is_village = node.device.village.is_some();
         for key in keys {
             let Some(bytes) = shelf.item(&key) else { continue };
             let item = self.facts.items.note(&bytes);
@@ -44,7 +46,7 @@ impl Witness {
                 // A wallet keeps open payments of its own even where its replica holds them no more.
                 Key::Entry(..) => entries.contains(&key),
                 Key::Receipt(..) => false,
-                _ => true,
+                _ => !is_village || key.author().is_none_or(|author| replica.is_member(&author)),
             };
             if in_core { core.push(item) } else { cache.push(item) }
         }
@@ -63,7 +65,7 @@ impl Witness {
             component: 0,
             core: whole.then_some(core),
             cache,
-            digest: Some(status.digest.0),
+            digest: (!is_village).then_some(status.digest.0),
             scope,
             counters: Some(Counters {
                 core_entries: status.entries as u64,

@@ -1,0 +1,95 @@
+//! A district: a town with the gateway, and twenty villages along a road. It shows what the village
+//! boundary costs payees, on an ordinary day and in the worst case.
+
+use super::adversary::Kind as Adversary;
+use super::late_equivocation::{Losses, count, go_online, pay_limit};
+use super::random::{Dice, Purpose};
+use super::releases::{PayeeOutcomes, Releases, add_outcomes};
+use super::scenario::{Fixed, Scenario};
+use super::world::World;
+use anyhow::Result;
+use serde_json::{Value, json};
+
+pub(crate) const VILLAGES: u32 = 20;
+/// Five villagers, two commuters and a bus passenger.
+const PHONES_PER_VILLAGE: u32 = 8;
+const VILLAGES_PER_MARKET: u32 = 3;
+const MINUTES: u32 = 240;
+
+/// Runs a day with four double spenders, and adds the payees' outcomes. It fails unless every honest
+/// payment settles and every village converges.
+pub(crate) fn run_day(seed: u64, releases: Releases, total: &mut PayeeOutcomes) -> Result<()> {
+    let radio = json!({
+        "villages": 1 + VILLAGES, "village_m": 50, "range_m": 40, "loss_percent": 10,
+        "wifi_percent": 20, "scan_s": 60, "contact_s": 60, "links_max": 4,
+    });
+    let parts = json!({
+        "nodes": (1 + VILLAGES) * PHONES_PER_VILLAGE, "minutes": MINUTES, "payments_per_hour": 2,
+        "radio": radio, "adversaries": ([Adversary::DoubleSpender; 4]), "visits": true,
+    });
+    let mut world = World::with_releases(seed, scenario(seed, parts)?, None, releases)?;
+    world.air.movers.iter_mut().for_each(|mover| mover.use_local_market(VILLAGES_PER_MARKET));
+    super::live(&mut world);
+    add_outcomes(&world, total)
+}
+
+/// Runs the worst case. A cheat spends its whole limit in each offline village, from a copy of its
+/// phone. Between two of its visits, a passenger who buys nothing stops in `stops` random villages.
+pub(crate) fn run_travelling_cheat(seed: u64, releases: Releases, stops: u32) -> Result<Losses> {
+    const CHEAT: u32 = 1;
+    const PASSENGER: u32 = 2;
+    let nodes = 2 + 2 * VILLAGES;
+    // Each phone has a village of its own.
+    let radio = json!({ "villages": nodes, "loss_percent": 0 });
+    let parts =
+        json!({ "nodes": nodes, "minutes": 60, "radio": radio, "adversaries": [], "heals": false });
+    let mut world = World::staged_with(seed, &scenario(seed, parts)?, releases)?;
+    let (shop, copy) = (|at| PASSENGER + 1 + at, |at| PASSENGER + 1 + VILLAGES + at);
+    world.pass(60_000);
+    (0..VILLAGES).try_for_each(|at| world.clone_phone(CHEAT, copy(at)))?;
+    let mut dice = Dice::new(seed, Purpose::Graph);
+    for at in 0..VILLAGES {
+        pay_limit(&mut world, copy(at), shop(at));
+        world.throw_away(copy(at));
+        for _ in 0..stops {
+            world.begin_link(
+                [PASSENGER, shop(dice.below(VILLAGES.into()) as u32)],
+                false,
+                30,
+                20_000,
+            );
+            world.pass(30_000);
+            world.cut_links(PASSENGER);
+        }
+    }
+    go_online(&mut world, (0..VILLAGES).map(shop));
+    world.end_claims();
+    world.still_holds()?;
+    let (accepted, settled) = count(&world);
+    Ok(Losses { accepted, lost: accepted - settled })
+}
+
+fn scenario(seed: u64, mut parts: Value) -> Result<Scenario> {
+    let common = json!({
+        "gateways": 1, "banks": 1, "expiry_minutes": 1_440, "claim_minutes": 10_080,
+        "scope_bits": 0, "faults": {}, "ways": {},
+    });
+    for (name, value) in common.as_object().into_iter().flatten() {
+        parts[name] = value.clone();
+    }
+    Scenario::of(seed, &Fixed { parts: Some(parts), ..Fixed::default() })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    #[ignore = "long: a district's day"]
+    fn district_on_mixed_releases_settles_every_honest_payment() {
+        let mut outcomes = PayeeOutcomes::default();
+        run_day(1, Releases::MIXED.with_villages(), &mut outcomes).unwrap();
+        assert!(outcomes.payments > 500, "{}", outcomes.payments);
+        assert_eq!(outcomes.seconds_to_bank.len() as u64, outcomes.payments);
+    }
+}
