@@ -157,7 +157,7 @@ enum Bench {
     ///
     /// Measures requests, idle load and a backup. Each bank has as many ended holds as customers.
     Scale(bench::scale::ScaleArgs),
-    /// Measure a phone's mobile data in a month, and a gateway under connected phones.
+    /// Measure what the mesh costs a phone, a gateway and payees.
     Mesh(bench::mesh::MeshArgs),
     /// Compare payees' losses and settlement times on mixed releases, in the simulator.
     Releases(bench::releases::ReleasesArgs),

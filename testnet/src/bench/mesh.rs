@@ -1,13 +1,17 @@
 //! What the mesh costs one phone in a month, as its bank grows. An Android app's node and a web
-//! wallet pay each other beside a real gateway, whose clock advances half an hour at a time. The
-//! gateway's capacity is measured in `load`.
+//! wallet pay each other beside a real gateway, whose clock advances half an hour at a time. Each
+//! other [`Case`] has a module of its name.
 
 mod app;
 mod bank;
+mod crowd;
 mod customers;
 mod device;
+mod district;
 mod load;
 mod meter;
+mod scale;
+mod village;
 mod wallet;
 
 use crate::town::expect::Expectations;
@@ -57,6 +61,12 @@ pub enum Case {
     Traffic,
     /// Payments a second and their latency, from many connected phones.
     Load,
+    /// A gateway's CPU time and its restart, in a large bank and one a hundredth its size.
+    Scale,
+    /// One phone's records and radio traffic, in villages of 200 and 2,000.
+    Village,
+    /// Payees' losses in a simulated district, with villages and without.
+    District,
 }
 
 /// Options of the bench.
@@ -75,10 +85,13 @@ pub struct MeshArgs {
     /// Connected phones in the case `load`.
     #[arg(long, value_name = "N", default_value_t = 10_000, value_parser = value_parser!(u32).range(2..=16_000))]
     pub phones: u32,
-    /// Duration of each phase of `load`, in seconds.
+    /// Customers of the large bank in the case `scale`.
+    #[arg(long, value_name = "N", default_value_t = 1_000_000, value_parser = value_parser!(u32).range(1_000..=5_000_000))]
+    pub large: u32,
+    /// Duration of each phase of `load` and `scale`, in seconds.
     #[arg(long, value_name = "N", default_value_t = 20, value_parser = value_parser!(u64).range(1..=600))]
     pub seconds: u64,
-    /// Run only these cases.
+    /// Run only these cases (default: traffic and load).
     #[arg(long, value_name = "CASES", value_delimiter = ',', value_enum)]
     pub only: Vec<Case>,
     /// Print exactly one JSON object on standard output instead of the table.
@@ -112,14 +125,23 @@ struct Size {
 /// When a gateway or a device fails, or a person interrupts.
 pub fn run(args: &MeshArgs) -> Result<Report> {
     let progress = Progress::new(Instant::now());
-    let runs = |case| args.only.is_empty() || args.only.contains(&case);
+    let cases = if args.only.is_empty() { &[Case::Traffic, Case::Load] } else { &args.only[..] };
+    let (runs, lasts) = (|case| cases.contains(&case), Duration::from_secs(args.seconds));
     let (mut facts, mut expectations) = (json!({}), Expectations::default());
     if runs(Case::Traffic) {
         facts = traffic(args, &progress, &mut expectations)?;
     }
     if runs(Case::Load) {
-        let lasts = Duration::from_secs(args.seconds);
         facts["load"] = load::run(args.phones, lasts, &progress, &mut expectations)?;
+    }
+    if runs(Case::Scale) {
+        facts["scale"] = scale::run(args.large, lasts, &progress, &mut expectations)?;
+    }
+    if runs(Case::Village) {
+        facts["villages"] = village::run(&progress, &mut expectations)?;
+    }
+    if runs(Case::District) {
+        facts["district"] = district::run(&progress, &mut expectations)?;
     }
     Ok(Report { facts, expectations, elapsed_ms: progress.elapsed_ms(), ..Report::default() })
 }

@@ -85,7 +85,7 @@ fn late_equivocations(seeds: u64, releases: Releases, sync_minutes: u32) -> Resu
     Ok(json!({ "tried": tried, "accepted": accepted, "lost": lost }))
 }
 
-fn summarise(mut outcomes: PayeeOutcomes) -> Value {
+pub(super) fn summarise(mut outcomes: PayeeOutcomes) -> Value {
     outcomes.seconds_to_bank.sort_unstable();
     let seconds = &outcomes.seconds_to_bank;
     let percentile = |percent: usize| seconds.get(seconds.len() * percent / 100).copied();

@@ -40,14 +40,10 @@ impl Bank {
         runtime.spawn(gateway.run(pending()));
         let staff = Client::find(&home)?.patient();
         let bank = Self { staff, public, origin, _runtime: runtime, dir };
-        let live = u64::from(customers::frozen_recently(customers));
+
         until("the gateway has published its records", || {
             std::thread::sleep(std::time::Duration::from_secs(1));
-            let status: Value = bank.staff.get("/v1/status")?;
-            let frozen = status["frozen"].as_array().map_or(0, Vec::len) as u64;
-            Ok(status["authors"] == customers
-                && frozen == live + u64::from(customers::frozen_long_ago(customers))
-                && status["mesh"]["alerts"] == live)
+            Ok(customers::are_published(&bank.staff.get("/v1/status")?, customers))
         })?;
         Ok(bank)
     }

@@ -31,6 +31,15 @@ pub(super) fn frozen_recently(customers: u32) -> u32 {
     (customers * ALERT_DAYS).div_ceil(PHONE_DAYS)
 }
 
+/// Whether a gateway's status shows all that [`history`] has seeded.
+pub(super) fn are_published(status: &Value, customers: u32) -> bool {
+    let (live, frozen) =
+        (frozen_recently(customers), status["frozen"].as_array().map_or(0, Vec::len));
+    status["authors"] == customers
+        && frozen == (live + frozen_long_ago(customers)) as usize
+        && status["mesh"]["alerts"] == live
+}
+
 /// Funds a customer's account, and enrols a phone.
 pub(super) fn enrolment(number: u32, key: PublicKey, sealing: SealingKey) -> [Input; 2] {
     let (customer, currency) = (customer(number), rupees());
@@ -49,20 +58,22 @@ pub(super) fn limit(author: PublicKey) -> Input {
     Input::IssueGrant { author, terms }
 }
 
+/// Enrols one of a bank's customers, and freezes the phone if that is its share.
+pub(super) fn history(customers: u32, number: u32) -> impl Iterator<Item = Input> {
+    let seed = counter::seed(number as usize);
+    let key = SecretKey::from_seed(&seed).public();
+    let from_last = customers - 1 - number;
+    let is_frozen = from_last < frozen_long_ago(customers) + frozen_recently(customers);
+    let has_limit = from_last >= frozen_long_ago(customers);
+    enrolment(number, key, SealingSecret::from_bytes(&seed).public())
+        .into_iter()
+        .chain(has_limit.then(|| limit(key)))
+        .chain(is_frozen.then_some(Input::Freeze { author: key, reason: FreezeReason::Lost }))
+}
+
 /// Fills the stopped gateway's books.
 pub(super) fn seed(home: &Path, customers: u32) -> Result<()> {
-    let inputs = move |number: u32| {
-        let seed = counter::seed(number as usize);
-        let key = SecretKey::from_seed(&seed).public();
-        let from_last = customers - 1 - number;
-        let is_frozen = from_last < frozen_long_ago(customers) + frozen_recently(customers);
-        let has_limit = from_last >= frozen_long_ago(customers);
-        enrolment(number, key, SealingSecret::from_bytes(&seed).public())
-            .into_iter()
-            .chain(has_limit.then(|| limit(key)))
-            .chain(is_frozen.then_some(Input::Freeze { author: key, reason: FreezeReason::Lost }))
-    };
-    fill_with(home, customers, |_, _| (0..customers).flat_map(inputs))
+    fill_with(home, customers, |_, _| (0..customers).flat_map(move |it| history(customers, it)))
 }
 
 pub(super) struct Customers {

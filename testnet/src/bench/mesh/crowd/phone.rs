@@ -2,6 +2,7 @@
 
 use super::super::device::Device;
 use anyhow::{Context, Result};
+use futures::future::OptionFuture;
 use futures::{SinkExt, StreamExt};
 use hundi_browser::call::{BANK, CallKind};
 use hundi_node::daemon::Clock;
@@ -10,24 +11,35 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 use tokio::net::TcpStream;
 use tokio::sync::mpsc::{Receiver, Sender, channel};
-use tokio_tungstenite::client_async_with_config;
+use tokio::time::sleep;
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
+use tokio_tungstenite::{WebSocketStream, client_async_with_config};
 
 /// The default of 128 KiB is zeroed at every read.
 const READ_BUFFER_BYTES: usize = 4_096;
 
-/// A payment to make. A phone gets the next one only after its outcome.
-pub(super) struct Order {
-    pub(super) body: Value,
-    pub(super) due: Instant,
+/// A session has ended once the gateway has been silent for so long.
+const SILENCE: Duration = Duration::from_millis(250);
+
+/// A phone gets its next order only after [`Event::Done`], except after [`Order::Connect`].
+pub(super) enum Order {
+    Pay {
+        body: Value,
+        due: Instant,
+    },
+    /// Opens a new connection.
+    Connect(SocketAddr),
+    /// Opens a new connection, and waits for the end of its session.
+    Sync(SocketAddr),
+    Disconnect,
 }
 
 pub(super) enum Event {
     /// The phone has its offline limit.
     Ready { phone: usize, wall_code: Value },
-    /// The phone has verified the bank's outcome.
-    Settled { phone: usize, latency: Duration },
+    /// The phone has carried out its order. After a payment, it has verified the bank's outcome.
+    Done { phone: usize, latency: Duration },
 }
 
 type Reports = Sender<Result<Event>>;
@@ -55,30 +67,48 @@ async fn serve(
     mut orders: Receiver<Order>,
     reports: &Reports,
 ) -> Result<()> {
-    let stream = TcpStream::connect(bank).await?;
-    stream.set_nodelay(true)?;
-    let config = Some(WebSocketConfig::default().read_buffer_size(READ_BUFFER_BYTES));
-    let url = format!("ws://{bank}/v1/link");
-    let (mut socket, _) = client_async_with_config(url, stream, config).await?;
-    device.call(CallKind::Connected(BANK.into()), &[])?;
+    let mut socket = Some(connect(&mut device, bank).await?);
     let (mut is_ready, mut unsettled) = (false, None::<(String, Instant)>);
+    // When the awaited session began, and whether the gateway has answered in it.
+    let mut session = None::<(Instant, bool)>;
+    let done = |since: Instant| {
+        drop(reports.try_send(Ok(Event::Done { phone, latency: since.elapsed() })))
+    };
     loop {
-        for frame in std::mem::take(&mut device.outbox) {
-            socket.feed(Message::binary(frame)).await?;
+        if let Some(socket) = &mut socket {
+            for frame in std::mem::take(&mut device.outbox) {
+                socket.feed(Message::binary(frame)).await?;
+            }
+            socket.flush().await?;
         }
-        socket.flush().await?;
         let wait_ms = device.wake_ms.map_or(60_000, |due| due.saturating_sub(Clock::system_ms()));
         tokio::select! {
-            message = socket.next() => {
+            Some(message) = OptionFuture::from(socket.as_mut().map(StreamExt::next)) => {
                 if let Message::Binary(frame) = message.context("the gateway has hung up")?? {
                     device.call(CallKind::Frame(BANK.into()), &frame)?;
+                    session = session.map(|(since, _)| (since, true));
                 }
             }
-            order = orders.recv() => {
-                let Some(Order { body, due }) = order else { return Ok(()) };
-                unsettled = Some((device.pay(body)?, due));
+            order = orders.recv() => match order {
+                None => return Ok(()),
+                Some(Order::Pay { body, due }) => unsettled = Some((device.pay(body)?, due)),
+                Some(order) => {
+                    if socket.take().is_some() {
+                        device.call(CallKind::Disconnected(BANK.into()), &[])?;
+                    }
+                    session = matches!(order, Order::Sync(_)).then(|| (Instant::now(), false));
+                    match order {
+                        Order::Connect(bank) | Order::Sync(bank) => {
+                            socket = Some(connect(&mut device, bank).await?);
+                        }
+                        _ => done(Instant::now()),
+                    }
+                }
+            },
+            () = async { sleep(SILENCE).await }, if matches!(session, Some((_, true))) => {
+                session.take().into_iter().for_each(|(since, _)| done(since));
             }
-            () = tokio::time::sleep(Duration::from_millis(wait_ms)) => {
+            () = sleep(Duration::from_millis(wait_ms)) => {
                 device.call(CallKind::Tick, &[])?;
             }
         }
@@ -88,7 +118,17 @@ async fn serve(
             drop(reports.try_send(Ok(Event::Ready { phone, wall_code: request["uri"].take() })));
         }
         if let Some((_, due)) = unsettled.take_if(|(payment, _)| device.is_settled(payment)) {
-            drop(reports.try_send(Ok(Event::Settled { phone, latency: due.elapsed() })));
+            done(due);
         }
     }
+}
+
+async fn connect(device: &mut Device, bank: SocketAddr) -> Result<WebSocketStream<TcpStream>> {
+    let stream = TcpStream::connect(bank).await?;
+    stream.set_nodelay(true)?;
+    let config = Some(WebSocketConfig::default().read_buffer_size(READ_BUFFER_BYTES));
+    let (socket, _) =
+        client_async_with_config(format!("ws://{bank}/v1/link"), stream, config).await?;
+    device.outbox.clear();
+    device.call(CallKind::Connected(BANK.into()), &[]).map(|_| socket)
 }

@@ -1,0 +1,180 @@
+//! Phones that are connected to a gateway process, and what their payments and sessions cost it.
+
+mod phone;
+
+use super::device::Device;
+use super::{TIMEOUT, customers};
+use crate::bench::counter;
+use crate::bench::scale::seed::fill_with;
+use crate::town::process::check_interrupted;
+use anyhow::{Context, Result, ensure};
+use hundi_browser::call::CallKind;
+use hundi_ledger::id::AuthorId;
+use phone::{Event, Order};
+use serde_json::{Value, json};
+use std::collections::VecDeque;
+use std::net::SocketAddr;
+use std::path::Path;
+use std::time::{Duration, Instant};
+use tokio::sync::mpsc;
+
+/// Phones that are between connecting and their first limit at once.
+const CONNECTING_MAX: usize = 64;
+
+/// Creates a bank, and writes its customers into the stopped gateway's books. The first `count` get
+/// a device.
+pub(super) fn enrol(dir: &Path, home: &Path, count: u32, customers: u32) -> Result<Vec<Device>> {
+    let (mut gateway, address) = counter::open(dir, home)?;
+    let shown = counter::Connection::open(address)?.get("/v1/bank", "")?;
+    gateway.stop()?;
+    let (mut devices, mut inputs) = (Vec::new(), Vec::new());
+    for number in 0..count {
+        let mut device = Device::new(&format!("Phone {number}"))?;
+        let (bank, origin) = (serde_json::from_slice(&shown)?, format!("http://{address}"));
+        // No bank reads this invitation.
+        let invitation = Some("a".repeat(26));
+        let join = device.call(CallKind::Join { bank, origin, invitation }, &[])?;
+        let field = |name| join[name].as_str().context("a join request has keys");
+        let author: AuthorId = field("author")?.parse()?;
+        inputs.extend(customers::enrolment(number, author.key, field("sealing_key")?.parse()?));
+        inputs.push(customers::limit(author.key));
+        device.call(CallKind::Joined { confirmed: true }, &[])?;
+        devices.push(device);
+    }
+    let others = (count..customers).flat_map(|number| customers::history(customers, number));
+    fill_with(home, customers, |_, _| inputs.into_iter().chain(others)).map(|()| devices)
+}
+
+#[derive(Clone, Copy)]
+pub(super) enum Offer {
+    Nothing,
+    /// Every phone pays again as soon as it has its outcome.
+    Peak,
+    /// Payments are due at even intervals, and their latency counts from then.
+    PerSecond(u64),
+    /// Every phone connects again as soon as its session has ended, and pays nothing.
+    Sessions,
+}
+
+/// The figures of one phase, including the wait for its last outcomes.
+pub(super) struct Phase {
+    /// Payments or sessions.
+    pub(super) count: u64,
+    pub(super) per_s: u64,
+    pub(super) p50_ms: u64,
+    pub(super) p95_ms: u64,
+    pub(super) gateway_cpu: Duration,
+    pub(super) phones_cpu: Duration,
+}
+
+/// The connected phones. Each pays the wall code of the next one.
+pub(super) struct Crowd {
+    orders: Vec<mpsc::Sender<Order>>,
+    wall_codes: Vec<Value>,
+    events: mpsc::Receiver<Result<Event>>,
+    address: SocketAddr,
+    gateway_pid: u32,
+}
+
+impl Crowd {
+    pub(super) async fn connect(
+        devices: Vec<Device>,
+        address: SocketAddr,
+        gateway_pid: u32,
+    ) -> Result<Self> {
+        // A phone has at most one unread event and one error.
+        let (report, events) = mpsc::channel(2 * devices.len());
+        let wall_codes = vec![Value::Null; devices.len()];
+        let mut crowd = Self { orders: Vec::new(), wall_codes, events, address, gateway_pid };
+        let mut waiting = devices.into_iter().enumerate();
+        for ready in 0..crowd.wall_codes.len() {
+            let room = ready + CONNECTING_MAX - crowd.orders.len();
+            for (number, device) in waiting.by_ref().take(room) {
+                crowd.orders.push(phone::spawn(number, device, address, report.clone()));
+            }
+            if let Some(Event::Ready { phone, wall_code }) = crowd.next(TIMEOUT).await? {
+                crowd.wall_codes[phone] = wall_code;
+            }
+        }
+        ensure!(!crowd.wall_codes.contains(&Value::Null), "timed out waiting for offline limits");
+        Ok(crowd)
+    }
+
+    async fn next(&mut self, wait: Duration) -> Result<Option<Event>> {
+        check_interrupted()?;
+        tokio::time::timeout(wait, self.events.recv()).await.ok().flatten().transpose()
+    }
+
+    /// Connects the first phone to a restarted gateway, and waits until a payment has settled.
+    pub(super) async fn pay_once(mut self, address: SocketAddr) -> Result<()> {
+        for order in [Order::Connect(address), self.payment(0, Instant::now())] {
+            self.orders[0].send(order).await.ok().context("the phone has ended")?;
+        }
+        self.next(TIMEOUT).await?.context("timed out waiting for an outcome").map(drop)
+    }
+
+    fn payment(&self, phone: usize, due: Instant) -> Order {
+        let uri = &self.wall_codes[(phone + 1) % self.wall_codes.len()];
+        Order::Pay { body: json!({ "uri": uri, "amount_minor": 1, "again": true }), due }
+    }
+
+    /// Closes all connections.
+    pub(super) async fn disconnect(&mut self) -> Result<()> {
+        for orders in &self.orders {
+            orders.send(Order::Disconnect).await.ok().context("a phone has ended")?;
+        }
+        for _ in 0..self.orders.len() {
+            self.next(TIMEOUT).await?;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn offer(&mut self, offer: Offer, lasts: Duration) -> Result<Phase> {
+        let pids = [self.gateway_pid, std::process::id()];
+        let (begun, before) = (Instant::now(), [cpu_time(pids[0])?, cpu_time(pids[1])?]);
+        let count = self.orders.len();
+        let (mut free, mut sent, mut latencies) = (VecDeque::from_iter(0..count), 0, Vec::new());
+        while begun.elapsed() < lasts || free.len() < count {
+            ensure!(begun.elapsed() < lasts + TIMEOUT, "timed out waiting for outcomes");
+            let due = match offer {
+                Offer::Nothing => lasts,
+                Offer::Peak | Offer::Sessions => begun.elapsed(),
+                Offer::PerSecond(rate) => Duration::from_micros(sent * 1_000_000 / rate.max(1)),
+            };
+            let wait = due.saturating_sub(begun.elapsed());
+            if let Some(phone) = free.pop_front_if(|_| due < lasts && wait.is_zero()) {
+                let order = match offer {
+                    Offer::Sessions => Order::Sync(self.address),
+                    _ => self.payment(phone, begun + due),
+                };
+                // A phone that has ended has reported why.
+                drop(self.orders[phone].try_send(order));
+                sent += 1;
+            } else if let Some(Event::Done { phone, latency }) =
+                self.next(if wait.is_zero() { Duration::from_millis(100) } else { wait }).await?
+            {
+                free.push_back(phone);
+                latencies.push(u64::try_from(latency.as_millis())?);
+            }
+        }
+        latencies.sort_unstable();
+        let at = |percent| latencies.get(latencies.len() * percent / 100).copied().unwrap_or(0);
+        Ok(Phase {
+            count: sent,
+            per_s: sent * 1_000 / u64::try_from(begun.elapsed().as_millis())?,
+            p50_ms: at(50),
+            p95_ms: at(95),
+            gateway_cpu: cpu_time(pids[0])? - before[0],
+            phones_cpu: cpu_time(pids[1])? - before[1],
+        })
+    }
+}
+
+/// Returns a process's user and system time.
+fn cpu_time(pid: u32) -> Result<Duration> {
+    const TICK_MS: u64 = 10;
+    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat"))?;
+    let (_, fields) = stat.rsplit_once(')').context("a process has a name")?;
+    let ticks = fields.split_whitespace().skip(11).take(2).map(str::parse::<u64>);
+    Ok(Duration::from_millis(ticks.sum::<Result<u64, _>>()? * TICK_MS))
+}

@@ -1,0 +1,41 @@
+//! Payees' losses in a simulated district, with villages and with full replication.
+
+use crate::bench::releases::summarise;
+use crate::sim::district::{VILLAGES, run_day, run_travelling_cheat};
+use crate::sim::releases::{PayeeOutcomes, Releases};
+use crate::town::expect::Expectations;
+use crate::town::process::check_interrupted;
+use crate::town::progress::Progress;
+use anyhow::{Context, Result};
+use serde_json::{Value, json};
+
+const MIXES: [(&str, Releases); 3] = [
+    ("full_replication", Releases::EARLIER),
+    ("villages_on_mixed_releases", Releases::MIXED.with_villages()),
+    ("villages", Releases::CURRENT.with_villages()),
+];
+const SEEDS: u64 = 3;
+/// Villages in which a passenger stops while the cheat travels to the next one.
+const STOPS: u32 = 2;
+
+pub(super) fn run(progress: &Progress, expectations: &mut Expectations) -> Result<Value> {
+    let mut facts = json!({ "seeds": SEEDS });
+    for (name, releases) in MIXES {
+        progress.say(&format!("district: {name}"));
+        let (mut outcomes, mut accepted, mut lost) = (PayeeOutcomes::default(), 0, 0);
+        for seed in 1..=SEEDS {
+            check_interrupted()?;
+            run_day(seed, releases, &mut outcomes)
+                .with_context(|| format!("{name}, seed {seed}"))?;
+            let losses = run_travelling_cheat(seed, releases, STOPS)?;
+            (accepted, lost) = (accepted + losses.accepted, lost + losses.lost);
+        }
+        let missing = outcomes.payments - outcomes.seconds_to_bank.len() as u64;
+        expectations.at_most(format!("district_{name}_never_at_bank"), missing, 0);
+        facts[name] = summarise(outcomes);
+        let tried = SEEDS * u64::from(VILLAGES);
+        facts[name]["travelling_cheat"] =
+            json!({ "tried": tried, "accepted": accepted, "lost": lost });
+    }
+    Ok(facts)
+}
