@@ -20,10 +20,10 @@ pub struct VillageName(String);
 pub struct VillageNameError;
 
 impl VillageName {
-    /// The name in lower case and Unicode NFKC, without joiners.
+    /// The name in Unicode NFKC and lower case, without joiners, spaces, commas and full stops.
     pub fn canonical(&self) -> String {
-        let visible = self.0.chars().filter(|it| !matches!(it, '\u{200c}' | '\u{200d}'));
-        visible.nfkc().flat_map(char::to_lowercase).collect()
+        let is_ignored = |it| matches!(it, '\u{200c}' | '\u{200d}' | ' ' | ',' | '.');
+        self.0.replace(is_ignored, "").nfkc().flat_map(char::to_lowercase).collect()
     }
 
     /// The id that nodes exchange.
@@ -72,6 +72,7 @@ mod tests {
         // One letter with a nukta, or two; with a joiner, or without.
         assert_eq!(id("\u{95b}ीरकपुर"), id("ज\u{93c}ीरकपुर"));
         assert_eq!(id("बस्\u{200d}ती"), id("बस्ती"));
+        assert_eq!(id("Rampur,Sitapur."), id("Ram pur Sitapur"));
         assert_ne!(id("Rampur"), id("Rampur Khurd"));
     }
 

@@ -23,6 +23,7 @@ use crate::input::{Command, Input, Source};
 use crate::limits::PUBLISH_ITEMS_MAX;
 use crate::links::Links;
 use crate::mesh_state::MeshState;
+use crate::message::TAG_OFFER;
 use crate::outbox::Outbox;
 use crate::output::{Acceptance, Answer, Output, Outputs, Published};
 use crate::post::Mailbox;
@@ -30,10 +31,13 @@ use crate::relay::Relay;
 use crate::retention::Retention;
 use crate::step::{Step, StoreOverlay};
 use crate::wallet::{Wallet, WalletUnavailable};
+use alloc::borrow::Cow;
 use alloc::vec::Vec;
 use hundi_ledger::id::{Hash, PublicKey, Signature};
+use hundi_ledger::offer::Offer;
 use hundi_ledger::replica::Shelf;
 use hundi_ledger::sign::Verifier;
+use hundi_ledger::sync::TAG_ITEM;
 
 /// One device of the mesh.
 pub struct Engine {
@@ -121,6 +125,15 @@ impl Engine {
         let signatures = self.upcoming_signatures(items, shelf);
         if signatures.len() > 1 {
             self.verifier().verify_ahead(&signatures, entropy);
+        }
+    }
+
+    /// The item that a link's message carries, or the entry of an offer.
+    pub fn item_of(message: &[u8]) -> Option<Cow<'_, [u8]>> {
+        match message {
+            [TAG_ITEM, item @ ..] => Some(Cow::Borrowed(item)),
+            [TAG_OFFER, offer @ ..] => Some(Cow::Owned(Offer::decode(offer).ok()?.entry.to_vec())),
+            _ => None,
         }
     }
 

@@ -294,6 +294,7 @@ impl Links {
             Published::Taken => {
                 self.uses += 1;
                 if self.is_passive(replica, id) {
+                    self.links.get_mut(&id).into_iter().for_each(|link| link.useful = self.uses);
                     return;
                 }
                 if let Some(mut link) = self.links.remove(&id) {

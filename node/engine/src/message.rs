@@ -15,7 +15,7 @@ use hundi_ledger::offer::Offer;
 use hundi_ledger::seal::card::SEALED_BYTES;
 use hundi_ledger::verdict::payee::DeferReason;
 
-const TAG_OFFER: u8 = 16;
+pub(crate) const TAG_OFFER: u8 = 16;
 const TAG_REPLY: u8 = 17;
 const TAG_PROVE: u8 = 18;
 const TAG_POST: u8 = 19;

@@ -15,8 +15,8 @@ use alloc::vec::Vec;
 use hundi_ledger::codec;
 use hundi_ledger::replica::Key;
 
-const PREFIX: &[u8] = b"outbox/";
-const CURSOR_KEY: &[u8] = b"bank_cursor";
+const PREFIX: &[u8] = b"author/~outbox/";
+const CURSOR_KEY: &[u8] = b"author/~bank_cursor";
 
 #[derive(Debug, Default)]
 pub(crate) struct Outbox {

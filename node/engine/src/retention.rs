@@ -1,8 +1,8 @@
 //! Retention of the items that no checkpoint or grant ever ends: receipts and, in a named village,
 //! guests. A node without a village keeps both.
 //!
-//! Ages are stamped in periodic sweeps and measured in bank time. Nothing expires while a village is
-//! cut off from its bank, or because a clock is ahead.
+//! Ages are stamped in sweeps and measured in the time of the node's own bank. A village sweeps only
+//! when a checkpoint arrives, so a receipt waits for two contacts with the bank, however far apart.
 
 use crate::caps::Cap;
 use crate::error::LoadError;
@@ -15,11 +15,11 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use borsh::{BorshDeserialize, BorshSerialize};
 use hundi_ledger::codec;
-use hundi_ledger::id::{AuthorId, Hash};
-use hundi_ledger::replica::Replica;
+use hundi_ledger::id::{AuthorId, BankNumber, Hash};
+use hundi_ledger::replica::{Key, Replica};
 
-const AGE_PREFIX: &[u8] = b"age/";
-const TOMBSTONE_PREFIX: &[u8] = b"tombstones/";
+const AGE_PREFIX: &[u8] = b"author/~age/";
+const TOMBSTONE_PREFIX: &[u8] = b"author/~tombstones/";
 /// Sweeps during the time for which items are kept.
 const SWEEPS: u32 = 12;
 /// Tombstones in one stored row.
@@ -64,6 +64,8 @@ pub(crate) struct Expired {
 #[derive(Debug, Default)]
 pub(crate) struct Retention {
     policy: Option<Policy>,
+    /// The node's own bank.
+    bank: Option<BankNumber>,
     ages: BTreeMap<AuthorId, Age>,
     /// The stored rows of tombstones. Their ids move to the replica at start-up.
     tombstones: BTreeMap<TombstoneRow, Vec<Hash>>,
@@ -89,28 +91,45 @@ impl Retention {
         }
     }
 
-    pub(crate) fn set_policy(
-        &mut self,
-        step: &mut Step<'_>,
-        replica: &mut Replica,
-        policy: Option<Policy>,
-    ) {
+    pub(crate) fn set_policy(&mut self, policy: Option<Policy>, bank: Option<BankNumber>) {
+        self.bank = bank;
         if core::mem::replace(&mut self.policy, policy) != policy {
             (self.swept, self.due, self.evicting) = Default::default();
-            self.schedule(step, replica);
         }
     }
 
-    /// Begins a sweep if bank time has entered a new period.
-    pub(crate) fn schedule(&mut self, step: &mut Step<'_>, replica: &mut Replica) {
-        let bank_time = bank_time(replica);
+    /// The time of the node's own bank. Without one, the latest that any bank has announced.
+    fn bank_time(&self, replica: &Replica) -> u32 {
+        let banks = replica.trust().network().definition().banks.iter().map(|bank| bank.number);
+        let banks = banks.filter(|bank| self.bank.is_none_or(|own| own == *bank));
+        banks.map(|bank| replica.bank_time(bank)).max().unwrap_or(0)
+    }
+
+    /// Ends tombstones and begins a sweep, if a new item makes that due.
+    pub(crate) fn note_new(&mut self, step: &mut Step<'_>, replica: &mut Replica, key: &Key) {
+        if matches!(key, Key::Bulletin(_)) {
+            self.expire_tombstones(step, replica);
+        }
+        if let (Some(policy @ Policy::Gateway), Key::Bulletin(_))
+        | (Some(policy @ Policy::Village), Key::Checkpoint(_)) = (self.policy, key)
+        {
+            self.schedule(replica, policy);
+        }
+    }
+
+    fn expire_tombstones(&mut self, step: &mut Step<'_>, replica: &mut Replica) {
+        let bank_time = self.bank_time(replica);
         let expired = self.tombstones.extract_if(.., |(until, _), _| *until < bank_time);
         if expired.map(|(row, _)| step.delete_state(tombstone_key(&row))).count() > 0 {
             replica.expire_tombstones(bank_time);
         }
-        let Some(policy) = self.policy.filter(|_| bank_time > 0) else { return };
+    }
+
+    /// Begins a sweep if bank time has entered a new period.
+    fn schedule(&mut self, replica: &Replica, policy: Policy) {
+        let bank_time = self.bank_time(replica);
         let period = Some(policy.period(bank_time));
-        if core::mem::replace(&mut self.swept, period) == period {
+        if bank_time == 0 || core::mem::replace(&mut self.swept, period) == period {
             return;
         }
         let mut due: BTreeSet<AuthorId> = match policy {
@@ -134,7 +153,7 @@ impl Retention {
         replica: &Replica,
     ) -> Vec<(AuthorId, Expired)> {
         let Some(policy) = self.policy else { return Vec::new() };
-        let bank_time = bank_time(replica);
+        let bank_time = self.bank_time(replica);
         // The newest bulletin may be days old, and the next one would end fresh stamps at once.
         let now = step.now().clamp(bank_time, bank_time.saturating_add(TOMBSTONE_KEPT_S));
         let page = take_page(&mut self.due).into_iter().map(|author| {
@@ -161,7 +180,7 @@ impl Retention {
         replica: &mut Replica,
         ids: &[Hash],
     ) {
-        let until = bank_time(replica).saturating_add(TOMBSTONE_KEPT_S);
+        let until = self.bank_time(replica).saturating_add(TOMBSTONE_KEPT_S);
         for ids in ids.chunks(TOMBSTONES_PER_ROW).filter(|_| self.policy == Some(Policy::Village)) {
             if replica.tombstones().len() + ids.len() > TOMBSTONES_MAX {
                 return step.reached(Cap::Tombstones);
@@ -207,12 +226,6 @@ impl Age {
 /// Removes one page of work from a list.
 pub(crate) fn take_page(authors: &mut Vec<AuthorId>) -> Vec<AuthorId> {
     authors.split_off(authors.len().saturating_sub(RETENTION_PAGE_AUTHORS))
-}
-
-/// The latest time that any bank has announced.
-fn bank_time(replica: &Replica) -> u32 {
-    let banks = replica.trust().network().definition().banks.iter();
-    banks.map(|bank| replica.bank_time(bank.number)).max().unwrap_or(0)
 }
 
 fn tombstone_key(row: &TombstoneRow) -> Vec<u8> {

@@ -23,8 +23,8 @@ pub(super) struct RunArgs {
     /// double-spend proofs are always stored.
     #[arg(long, value_name = "N", default_value_t = 0, value_parser = clap::value_parser!(u8).range(0..=16))]
     scope_bits: u8,
-    /// Exchange records by radio only within this village (default: the account's village, if the
-    /// bank has set one).
+    /// Replicate only this village's records (default: the account's village, if the bank has set
+    /// one). Alerts, and payments of devices that this one meets, are still relayed.
     #[arg(long, value_name = "NAME", env = "HUNDI_VILLAGE")]
     village: Option<VillageName>,
     /// Run as a village box, serving phone wallets on this local network address (0.0.0.0 for all

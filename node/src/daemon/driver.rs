@@ -401,10 +401,11 @@ impl Driver {
     }
 
     async fn page_events(&mut self, events: Vec<LinkEvent>) {
-        let items = events.iter().filter_map(|event| match event {
-            LinkEvent::Message { bytes, .. } => bytes.strip_prefix(&[TAG_ITEM]),
+        let items = Vec::from_iter(events.iter().filter_map(|event| match event {
+            LinkEvent::Message { bytes, .. } => Engine::item_of(bytes),
             _ => None,
-        });
+        }));
+        let items = items.iter().map(|item| &item[..]);
         self.verify_ahead(self.engine.upcoming_signatures(items, &self.overlay)).await;
         for event in events {
             match event {

@@ -17,10 +17,11 @@ use hundi_ledger::sort::OrderBy;
 
 impl Engine {
     /// Applies the retention policy of this node's role.
-    pub(super) fn update_retention(&mut self, step: &mut Step<'_>) {
+    pub(super) fn update_retention(&mut self) {
         let village = self.links.has_village().then_some(Policy::Village);
         let policy = self.links.filters().then_some(Policy::Gateway).or(village);
-        self.retention.set_policy(step, self.relay.replica_mut(), policy);
+        let bank = self.links.gateway_bank().or(self.own_author().map(|own| own.bank));
+        self.retention.set_policy(policy, bank);
     }
 
     pub(super) fn has_cleanup(&self) -> bool {

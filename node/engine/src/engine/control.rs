@@ -30,7 +30,7 @@ impl Engine {
         match control {
             Control::Filter { bank, full_sync } => {
                 self.links.filter(bank, full_sync);
-                self.update_retention(step);
+                self.update_retention();
             }
             Control::Role { link, role } => self.links.set_role(step, replica, link, role),
             Control::Budget { bytes_per_day } => self.links.carrier.set_budget(bytes_per_day),
@@ -46,7 +46,7 @@ impl Engine {
             Control::EarlierRelease => self.links.is_earlier_release = true,
             Control::Village { id } => {
                 self.links.set_village(step, id);
-                self.update_retention(step);
+                self.update_retention();
             }
             Control::KeepOutbox => self.outbox.is_enabled = true,
             Control::Submitted { done, deferred } => {
@@ -57,11 +57,13 @@ impl Engine {
         }
     }
 
-    /// The stored items that a gateway's bank may not have processed: all undecided entries, and the
-    /// outbox. `shelf` as in [`Engine::handle`].
+    /// The stored items that a gateway's bank may not have processed: all undecided entries and the
+    /// outbox, and the bulletins, which reveal a stale journal. `shelf` as in [`Engine::handle`].
     pub fn unsubmitted_keys(&self, shelf: &dyn Shelf) -> Vec<Key> {
         let cached = self.replica().cached().map(|(key, _)| key);
-        let mut keys = self.undecided_keys(shelf);
+        let banks = self.replica().trust().network().definition().banks.iter();
+        let mut keys = Vec::from_iter(banks.map(|bank| Key::Bulletin(bank.number)));
+        keys.extend(self.undecided_keys(shelf));
         keys.extend(
             cached.take_while(|key| matches!(key, Key::Entry(..))).chain(self.outbox.keys()),
         );

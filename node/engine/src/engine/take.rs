@@ -206,11 +206,10 @@ impl Engine {
         }
         let fresh = self.store(step, applied.changes);
         for key in fresh {
-            match &key {
-                Key::Grant(author, _) | Key::Checkpoint(author) => self.links.push_again(author),
-                Key::Bulletin(_) => self.retention.schedule(step, self.relay.replica_mut()),
-                _ => {}
+            if let Key::Grant(author, _) | Key::Checkpoint(author) = &key {
+                self.links.push_again(author);
             }
+            self.retention.note_new(step, self.relay.replica_mut(), &key);
             // What this very item made the replica drop again is not worth telling.
             if step.has_put(&key) {
                 step.event(Event::ItemNew { key });

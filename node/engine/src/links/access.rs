@@ -152,6 +152,11 @@ impl Links {
         Ok(before)
     }
 
+    /// The bank whose filtering gateway this node is.
+    pub(crate) fn gateway_bank(&self) -> Option<BankNumber> {
+        self.gateway.map(|(bank, _)| bank)
+    }
+
     /// Stops following the authors that a link has not handed in for a day. Otherwise a box that
     /// stays connected would keep every visitor in its village.
     pub(super) fn expire_follows(&mut self, now: u32, id: LinkId) {

@@ -14,6 +14,7 @@ use crate::output::{CloseReason, Output};
 use crate::step::Step;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
+use core::cmp::Reverse;
 use hundi_ledger::id::AuthorId;
 use hundi_ledger::replica::{Key, Replica};
 
@@ -84,9 +85,14 @@ impl LinkTable {
         }
     }
 
-    /// The links in front, then the newest `count` of the crowd.
-    pub(super) fn recent(&self, count: usize) -> impl Iterator<Item = &LinkId> {
-        self.front.keys().chain(self.crowd.keys().rev().take(count))
+    /// The links in front, and the `count` of the crowd that most recently connected or delivered.
+    pub(super) fn recent(&self, count: usize) -> Vec<LinkId> {
+        let mut crowd: Vec<_> =
+            self.crowd.iter().map(|(id, link)| (Reverse(link.useful), *id)).collect();
+        if crowd.len() > count {
+            crowd.select_nth_unstable(count);
+        }
+        self.front.keys().copied().chain(crowd.into_iter().take(count).map(|(_, id)| id)).collect()
     }
 
     fn of(&self, author: AuthorId) -> impl Iterator<Item = LinkId> {

@@ -157,7 +157,7 @@ impl Links {
         let bytes = Item::Entry(entry.clone()).encode();
         let Some(offer) = offer::compose(replica, step, header, None, bytes) else { return };
         let offer = Message::Offer(offer);
-        for id in self.links.recent(self.links_max) {
+        for id in &self.links.recent(self.links_max) {
             let is_customer = self.honest_peer(replica, *id).is_some_and(|it| it.bank == bank);
             if is_customer && self.is_filtered(replica, *id) {
                 self.say(step, *id, &offer);

@@ -11,6 +11,9 @@ use hundi_ledger::replica::Replica;
 use hundi_ledger::replica::key::{subject_bytes, subject_from_bytes};
 
 const PREFIX: &[u8] = b"author/";
+/// Other rows that a rollback must discard. Earlier releases take them for damaged summaries, which
+/// they delete, whereas an unknown prefix would stop a wallet from opening.
+const DISPOSABLE_PREFIX: &[u8] = b"author/~";
 /// Stored while every author has a summary that holds.
 const MARK_KEY: &[u8] = b"authors";
 /// What summaries say and how they are spelled; another number is loaded in full.
@@ -52,7 +55,8 @@ pub(crate) fn marks(replica: &Replica, bytes: &[u8]) -> bool {
 }
 
 pub(crate) fn is_summary(key: &[u8]) -> bool {
-    key.starts_with(PREFIX)
+    // A bank's number may begin with that byte too, but no such row has the length of an author.
+    key.starts_with(PREFIX) && (!key.starts_with(DISPOSABLE_PREFIX) || author_of(key).is_some())
 }
 
 /// Whose summary a part of the state is.

@@ -8,6 +8,7 @@ use hundi_engine::control::FullSync;
 use hundi_engine::limits::VILLAGERS_MAX;
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::replica::Key;
+use std::collections::BTreeSet;
 
 const DAY: u64 = 86_400;
 const SHOP: u8 = 2;
@@ -16,12 +17,14 @@ fn receipts(world: &World, device: usize) -> usize {
     world.devices[device].store.items.keys().filter(|it| matches!(it, Key::Receipt(..))).count()
 }
 
-/// Lets days pass, with a bulletin for these devices after each.
-fn pass_days(world: &mut World, days: u64, devices: &[usize]) {
+/// Lets days pass. After each, a device gets a bulletin, and a checkpoint if its village is connected.
+fn pass_days(world: &mut World, days: u64, device: usize, is_connected: bool) {
     for _ in 0..days {
         world.pass(DAY);
-        let bulletin = world.bank.bulletin(2 + (world.now() - START) / 60, world.now());
-        devices.iter().for_each(|device| world.publish(*device, vec![bulletin.clone()]));
+        let number = 2 + (world.now() - START) / 60;
+        let checkpoint = is_connected.then(|| world.bank.checkpoint(author(1), number, None, &[]));
+        let items = [world.bank.bulletin(number, world.now())].into_iter().chain(checkpoint);
+        world.publish(device, items.collect());
         world.pass(1);
     }
 }
@@ -43,9 +46,9 @@ fn market(village: u8) -> (World, [usize; 2]) {
 #[test]
 fn receipt_and_guest_expire_and_do_not_return_after_a_restart() {
     let (mut world, [carrier, neighbour]) = market(RAMPUR);
-    pass_days(&mut world, 3, &[carrier]);
+    pass_days(&mut world, 3, carrier, true);
     assert_eq!(receipts(&world, carrier), 1);
-    pass_days(&mut world, 2, &[carrier]);
+    pass_days(&mut world, 2, carrier, true);
     assert_eq!(receipts(&world, carrier), 0);
     assert!(!world.known(carrier).contains(&author(SHOP)));
 
@@ -55,24 +58,58 @@ fn receipt_and_guest_expire_and_do_not_return_after_a_restart() {
     assert_eq!((receipts(&world, carrier), receipts(&world, neighbour)), (0, 1));
     assert!(!world.known(carrier).contains(&author(SHOP)));
 
-    pass_days(&mut world, 13, &[carrier]);
+    pass_days(&mut world, 13, carrier, true);
     assert_eq!(world.devices[carrier].engine.replica().tombstones().len(), 0);
-    assert!(!world.devices[carrier].store.state.keys().any(|key| key.starts_with(b"tombstones/")));
+    assert!(
+        !world.devices[carrier]
+            .store
+            .state
+            .keys()
+            .any(|key| key.starts_with(b"author/~tombstones/"))
+    );
+}
+
+#[test]
+fn village_stores_only_rows_that_an_earlier_release_can_discard() {
+    let [without, within] = [0, RAMPUR].map(|village| {
+        let (mut world, [carrier, _]) = market(village);
+        let mut keys = BTreeSet::new();
+        for _ in 0..5 {
+            pass_days(&mut world, 1, carrier, true);
+            keys.extend(world.devices[carrier].store.state.keys().cloned());
+        }
+        keys
+    });
+    let added = Vec::from_iter(within.difference(&without));
+    assert!(added.len() > 1 && added.iter().all(|key| key.starts_with(b"author/~")), "{added:?}");
 }
 
 #[test]
 fn nothing_expires_without_a_village_or_by_the_phones_own_clock() {
     let (mut world, [carrier, _]) = market(0);
-    pass_days(&mut world, 5, &[carrier]);
+    pass_days(&mut world, 5, carrier, true);
     assert_eq!(receipts(&world, carrier), 1);
 
     let (mut world, [carrier, _]) = market(RAMPUR);
-    pass_days(&mut world, 1, &[carrier]);
-    pass_days(&mut world, 400, &[]);
+    pass_days(&mut world, 1, carrier, true);
+    world.pass(400 * DAY);
     world.crash(carrier);
     join(&mut world, carrier, RAMPUR);
     world.pass(60);
     assert_eq!(receipts(&world, carrier), 1);
+}
+
+#[test]
+fn receipt_waits_for_a_courier_however_late() {
+    let (mut world, [carrier, _]) = market(RAMPUR);
+    pass_days(&mut world, 3, carrier, false);
+    world.crash(carrier);
+    join(&mut world, carrier, RAMPUR);
+    pass_days(&mut world, 3, carrier, false);
+    pass_days(&mut world, 1, carrier, true);
+    assert_eq!(receipts(&world, carrier), 1);
+    pass_days(&mut world, 4, carrier, true);
+    assert_eq!(receipts(&world, carrier), 0);
 }
 
 #[test]
@@ -99,9 +136,9 @@ fn gateway_lists_a_receipt_until_its_bank_has_it_and_drops_it_after_thirty_days(
     world.control(gateway, Control::Submitted { done, deferred: Vec::new() });
     assert_eq!(restart(&mut world), []);
 
-    pass_days(&mut world, 29, &[gateway]);
+    pass_days(&mut world, 29, gateway, true);
     assert_eq!(receipts(&world, gateway), 1);
-    pass_days(&mut world, 7, &[gateway]);
+    pass_days(&mut world, 7, gateway, true);
     assert_eq!(receipts(&world, gateway), 0);
 }
 
