@@ -139,10 +139,11 @@ enum Command {
     /// List and switch plugins, or read their log.
     #[command(subcommand)]
     Plugin(rails::PluginCommand),
-    /// Configure accounts whose phones are rarely online.
+    /// Put accounts in a village, and set terms for phones that are rarely online.
     ///
-    /// Sets how many payments the phones can make, and for how many days, without reaching the
-    /// bank. Can also assign a box: a nearby computer that stores and forwards their payments.
+    /// Phones relay payments only within their village. This also sets how many payments they can
+    /// make, and for how many days, without reaching the bank, and can assign a box: a nearby
+    /// computer that stores and forwards their payments.
     Village(villages::VillageArgs),
     /// Create an invitation to enrol a customer's phone.
     Invite(invitations::InviteArgs),

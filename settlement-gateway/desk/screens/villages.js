@@ -5,30 +5,26 @@ import { at, to } from "/desk/address.js";
 import { useData } from "/desk/data.js";
 import { Facts, Moment, Title, given, short } from "/desk/parts.js";
 import { Parts, Table } from "/desk/table.js";
-import { now } from "/desk/when.js";
 import { number, say } from "/desk/words.js";
 
 /**
  * @typedef {import("/desk/rails/state.js").Place} Place
- * @typedef {{ name: string, accounts: number, phones: number, last_contact: number | null, unsettled: number, missing: number,
- *   expiring: number, expired: number }} Summary
+ * @typedef {{ name: string, accounts: number, phones: number, last_contact: number | null, silent: boolean, unsettled: number,
+ *   missing: number, expiring: number, expired: number }} Summary
  * @typedef {{ author: string, account: string, name: string | null, unsettled: number, missing: number, limit_until: number | null,
  *   expired: boolean }} Phone
  */
 
 const REFRESH_MS = 60_000;
-/** After two days without contact, the usual limit has a day left. */
-const SILENT_S = 2 * 86_400;
 const COUNTS = /** @type {const} */ (["unsettled", "missing", "expiring", "expired"]);
 
 /** @param {number} count */
 const flagged = (count) => (count > 0 ? html`<b>${number(count)}</b>` : html`<span class="soft">0</span>`);
 
 /** @param {Summary} village */
-function contact({ last_contact: time }) {
+function contact({ last_contact: time, silent }) {
   if (time === null) return html`<span class="soft">${say("village-no-contact")}</span>`;
-  const isSilent = now() - time > SILENT_S;
-  return html`<span class=${isSilent ? "wrong" : ""}>${isSilent && "✕ "}<${Moment} at=${time} /></span>`;
+  return html`<${Moment} at=${time} />${silent && html` <span class="wrong">${say("village-silent")}</span>`}`;
 }
 
 /** @param {Phone} phone */
@@ -70,9 +66,9 @@ export function Village({ place }) {
       [say("village-contact"), contact(village)], [say("village-accounts"), number(village.accounts)], [say("village-phones"), number(village.phones)],
       ...COUNTS.map((count) => [say(`village-${count}`), flagged(village[count])]),
     ]} /></div>
-    <section><h2>${say("village-attention")}</h2>
-      <${Table} label=${say("village-attention")} rows=${phones} columns=${columns} href=${(/** @type {Phone} */ it) => to(["devices", it.author])}
-        empty=${say("village-no-attention")} isPart=${more > 0} />
+    <section><h2>${say("village-phones")}</h2>
+      <${Table} label=${say("village-phones")} rows=${phones} columns=${columns} href=${(/** @type {Phone} */ it) => to(["devices", it.author])}
+        empty=${say("village-no-phones")} isPart=${more > 0} />
       ${more > 0 && html`<p class="soft">${say("village-more", { count: number(more) })}</p>`}
       <p class="soft small">${say("village-legend")}</p></section>`;
   return html`<${Title} text=${asked.data?.village.name ?? place.path[1]} />${given(asked, draw)}`;

@@ -282,7 +282,7 @@ fn add_frozen(report: &mut Report, frozen: &[(CustomerId, Currency, u64)]) {
 /// Kinds of data stored only in the customer database, which `rebuild` cannot recover from the
 /// journal.
 const DATABASE_ONLY: [&str; 9] = [
-    "names and details",
+    "names, details and villages",
     "new logins, passwords and passkeys",
     "new API keys and webhooks",
     "memos and slip numbers",

@@ -60,14 +60,15 @@ pub(super) fn execute(client: &Client, args: &VillageArgs) -> Result<Report, Fai
             settings = args.why.attach_to(client).post(&path, &set)?;
         }
         let Village { near, payments, days } = read(&settings)?;
-        let village =
-            settings["village"].as_str().map_or_else(String::new, |it| format!("  village {it}\n"));
+        let village = settings["village"]
+            .as_str()
+            .map_or("no village".to_owned(), |it| format!("village {it}"));
         let near = near.map_or("no box".to_owned(), |name| format!("box {name}"));
-        shown += &format!("{name}\n{village}  {near}, {payments} payments, {days} days\n");
+        shown += &format!("{name}\n  {near}, {payments} payments, {days} days\n  {village}\n");
         all.insert(account, settings);
     }
     if moves {
-        shown += "Each phone learns its village when it is next online.\n";
+        shown += "Apps and laptops that have joined learn of this within six hours online.\n";
     }
     if sets_terms {
         shown += "Payments and days apply from each phone's next renewal, within about a day.\n";

@@ -84,27 +84,29 @@ pub(crate) struct VillageSummary {
     /// When a payment or a limit request of one of its phones last reached the bank, by any route,
     /// in Unix seconds.
     pub(crate) last_contact: Option<u64>,
+    /// Whether that was over two days ago.
+    pub(crate) silent: bool,
     /// Payments that the bank has received and not settled, such as those under review.
     pub(crate) unsettled: u64,
     /// Payments or limit requests that have not arrived, although later ones of the same phone have.
     pub(crate) missing: u64,
     /// Phones whose offline limit expires within a day.
     pub(crate) expiring: u64,
-    /// Phones whose offline limit has expired, while claims under it still run.
+    /// Phones whose offline limit has expired within the last 30 days.
     pub(crate) expired: u64,
 }
 
-/// A village, and its phones that need attention.
+/// A village and its phones.
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct VillageDetail {
     pub(crate) village: VillageSummary,
     /// The phones with unsettled or missing payments, then the others by the expiry of their limit.
     pub(crate) phones: Vec<VillagePhone>,
-    /// How many more such phones there are.
+    /// How many more phones there are.
     pub(crate) more: u64,
 }
 
-/// A phone with unsettled or missing payments, or with a limit that expires or has expired.
+/// One of a village's phones.
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct VillagePhone {
     pub(crate) author: String,
@@ -113,7 +115,8 @@ pub(crate) struct VillagePhone {
     pub(crate) name: Option<String>,
     pub(crate) unsettled: u64,
     pub(crate) missing: u64,
-    /// When its offline limit expires, in Unix seconds.
+    /// When its offline limit expires, in Unix seconds. Renewals since the village's last contact do not
+    /// count.
     pub(crate) limit_until: Option<u64>,
     /// Whether that time has passed.
     pub(crate) expired: bool,

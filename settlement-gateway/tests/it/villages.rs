@@ -139,7 +139,7 @@ async fn staff_see_each_villages_last_contact_open_payments_and_expiring_limits(
     let dir = tempfile::tempdir().unwrap();
     let gateway = Running::start(&init(&dir.path().join("bank"))).await;
     let asked = gateway.with(move |bank| {
-        let [mut asha, ravi, _] =
+        let [mut asha, ravi, meera] =
             [("Asha", 11, "Rampur"), ("Ravi", 12, "Rampur"), ("Meera", 13, "Amla")].map(
                 |(name, seed, village)| {
                     let (person, account) = open(bank, name, seed, 5_000, 4_000);
@@ -150,8 +150,6 @@ async fn staff_see_each_villages_last_contact_open_payments_and_expiring_limits(
                     person
                 },
             );
-        let expiry =
-            |bank: &Api| bank.read("/v1/villages/Amla")["phones"][0]["limit_until"].as_u64();
         let [first, _withheld, third] = [100, 200, 300].map(|minor| asha.pay(&ravi, minor));
         bank.submit(&[first.item, third.item]);
         let villages = bank.read("/v1/villages")["villages"].clone();
@@ -165,13 +163,16 @@ async fn staff_see_each_villages_last_contact_open_payments_and_expiring_limits(
             let village = bank.read("/v1/villages/Amla")["village"].clone();
             ["expiring", "expired"].map(|count| village[count].as_u64().unwrap())
         };
-        while expiry(bank).is_none() {
-            assert_eq!(counts(), [0, 0]);
-            advance(bank, DAY / 2);
-        }
+        advance(bank, DAY / 2);
         assert_eq!(counts(), [1, 0]);
-        advance(bank, DAY + 1);
-        assert_eq!(counts(), [0, 1]);
+        // No renewal can reach a village that is cut off.
+        let limit = json!({ "author": meera.author.to_string(), "limit_minor": 1_000 });
+        bank.ok("/v1/limits", &limit);
+        for (days, expected) in [(1, [0, 1]), (2, [0, 1]), (12, [0, 1]), (20, [0, 0])] {
+            advance(bank, days * DAY);
+            assert_eq!(counts(), expected, "{days}");
+        }
+        assert_eq!(bank.read("/v1/villages/Rampur")["village"]["silent"], true);
         assert_eq!(
             bank.read("/v1/villages/Rampur")["village"]["last_contact"],
             rampur["last_contact"]

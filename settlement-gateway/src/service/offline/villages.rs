@@ -20,11 +20,7 @@ pub(crate) fn commands() -> Vec<Command> {
     let path = "/v1/accounts/{id}/village";
     vec![
         command::find("/v1/villages", "List villages with their last contact", overview::list),
-        read(
-            "/v1/villages/{name}",
-            "Get a village and its phones that need attention",
-            overview::show,
-        ),
+        read("/v1/villages/{name}", "Get a village and its phones", overview::show),
         read(path, "Get an account's village, box and offline allowance", show),
         // Needs a reviewer, because allowing more offline payments or days also lets a thief use a
         // stolen phone for longer.

@@ -24,6 +24,14 @@ const VILLAGES_PER_PAGE: usize = 25;
 const PHONES_MAX: usize = 500;
 /// A limit counts as expiring for so many seconds. A phone in contact renews it two days ahead.
 const EXPIRING_S: u64 = 24 * 3_600;
+/// An expired limit is reported for so many seconds. After that, the phone counts as unused.
+const EXPIRED_S: u64 = 30 * 24 * 3_600;
+/// After so many seconds without contact, the usual limit has a day left.
+const SILENT_S: u64 = 2 * 24 * 3_600;
+/// Grants that are issued within so many seconds of a contact count as its answer.
+const ANSWER_S: u64 = 3_600;
+/// The newest grants of a phone that are looked at: more than a bank issues without contact.
+const GRANTS_MAX: usize = 16;
 
 /// Selects a page of villages.
 #[derive(Debug, Deserialize, IntoParams)]
@@ -41,6 +49,10 @@ struct Phone {
     changed: u64,
     unsettled: u64,
     missing: u64,
+    /// When its first spending grant was issued, which it got while enrolling.
+    first_issued: u64,
+    /// The issue and expiry times of its newest grants. None if it needs no new one.
+    grants: Vec<(u64, u64)>,
     limit_until: Option<u64>,
 }
 
@@ -55,18 +67,28 @@ impl Phone {
             entries.filter(|it| !matches!(it.standing, EntryStatus::Decided(_))).count();
         let ahead = open.filter_map(|((_, sequence), _)| sequence.checked_sub(first));
         let numbered = ahead.clone().next_back().map_or(0, |last| u64::from(last) + 1);
-        let limits = author.grants.values().rev().take_while(|it| !it.claims_ended);
-        let limits = limits.filter(|it| it.grant.serial != Serial::ENROLMENT && !it.closed);
-        let limit_until = limits.map(|it| u64::from(it.grant.expiry)).max();
+        let grants = author.grants.values().filter(|it| it.grant.serial != Serial::ENROLMENT);
+        let is_over =
+            author.freeze.is_some() || grants.clone().next_back().is_some_and(|it| it.closed);
+        let newest = grants.clone().rev().take(if is_over { 0 } else { GRANTS_MAX });
         Some(Self {
             key,
             account: author.customer,
             changed: author.changed,
             unsettled: unsettled as u64,
             missing: numbered - ahead.count() as u64,
-            // A stopped phone needs no new limit.
-            limit_until: limit_until.filter(|_| author.freeze.is_none()),
+            first_issued: grants.clone().next().map_or(0, |it| it.grant.not_before.into()),
+            grants: newest.map(|it| (it.grant.not_before.into(), it.grant.expiry.into())).collect(),
+            limit_until: None,
         })
+    }
+
+    /// Finds the end of the limit that the phone can have. The bank also renews without being asked,
+    /// but a grant from after the village's last contact has not reached it.
+    fn find_limit(&mut self, last_contact: Option<u64>, now: u64) {
+        let reached = self.first_issued.max(last_contact.unwrap_or(0)) + ANSWER_S;
+        let held = self.grants.iter().filter(|(issued, _)| *issued <= reached);
+        self.limit_until = held.map(|(_, expiry)| *expiry).max().filter(|it| it + EXPIRED_S > now);
     }
 
     fn expires_before(&self, time: u64) -> bool {
@@ -94,8 +116,8 @@ pub(super) async fn show(Call { app, at: name, .. }: Call) -> Result<VillageDeta
     let (village, mut phones) =
         found.ok_or_else(|| Problem::not_found("no account is in this village"))?;
     let (now, bank) = (app.clock.now(), app.number);
-    phones.retain(|it| it.unsettled + it.missing > 0 || it.expires_before(now + EXPIRING_S));
-    phones.sort_by_key(|it| (Reverse(it.unsettled + it.missing), it.limit_until));
+    phones
+        .sort_by_key(|it| (Reverse(it.unsettled + it.missing), it.limit_until.unwrap_or(u64::MAX)));
     let more = phones.len().saturating_sub(PHONES_MAX) as u64;
     let phones = app.with_db(move |db| {
         let row = |phone: Phone| {
@@ -136,12 +158,14 @@ async fn summarise(
     let devices = phones.iter().map(|phone| (phone.changed, phone.key)).collect();
     let last_contact =
         app.with_journal(move |_| Ok(last_contact(&past, &network, devices))).await?;
+    phones.iter_mut().for_each(|phone| phone.find_limit(last_contact, now));
     let expiring_before = |time| phones.iter().filter(|it| it.expires_before(time)).count() as u64;
     let summary = VillageSummary {
         name,
         accounts: accounts.len() as u64,
         phones: phones.len() as u64,
         last_contact,
+        silent: last_contact.is_some_and(|at| at + SILENT_S < now),
         unsettled: phones.iter().map(|it| it.unsettled).sum(),
         missing: phones.iter().map(|it| it.missing).sum(),
         expiring: expiring_before(now + EXPIRING_S) - expiring_before(now),
