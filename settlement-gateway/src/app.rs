@@ -16,7 +16,7 @@ use crate::bank::mesh::Intake;
 use crate::bank::payee_notices::NoticeSignals;
 use crate::bank::publisher::{Progress, Publisher, Start};
 use crate::bank::task::{self, BankTaskError};
-use crate::base::bounds::{FREE_BYTES_MIN, PUBLISH_QUEUE_MAX};
+use crate::base::bounds::{FREE_BYTES_MIN, MESH_RESIDENT_AUTHORS, PUBLISH_QUEUE_MAX};
 use crate::base::clock::Clock;
 use crate::config::Config;
 use crate::config::Options;
@@ -55,7 +55,7 @@ use listeners::{bind_compat, bind_public, serve_monitoring};
 use std::future::{Future, pending};
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 use storage::{Copies, OpenedStorage, RestoreState, find_start, open_journal, open_with_node};
 use tokio::net::TcpListener;
@@ -183,6 +183,7 @@ pub async fn build_with_options(
         engine: engine::Config {
             intake: true,
             crowd: public::extra_phone_capacity(),
+            resident_authors: MESH_RESIDENT_AUTHORS,
             ..engine::Config::default()
         },
         free_bytes_min: FREE_BYTES_MIN,
@@ -213,14 +214,14 @@ pub async fn build_with_options(
     }
     let (publish, inbox) = mpsc::channel(PUBLISH_QUEUE_MAX);
     let notices = Arc::new(NoticeSignals::default());
-    let must_compare = Arc::new(AtomicBool::new(matches!(start, Start::Full { .. })));
+    let comparisons_due = Arc::new(AtomicUsize::new(matches!(start, Start::Full { .. }).into()));
     let publisher = Publisher {
         daemon: daemon.clone(),
         journal: Arc::clone(&journal),
         bank: (network.id(), number),
         inbox,
         notices: Arc::clone(&notices),
-        must_compare: Arc::clone(&must_compare),
+        comparisons_due: Arc::clone(&comparisons_due),
         progress: Progress::default(),
     };
     let publisher = tokio::spawn(publisher.run(start));
@@ -248,7 +249,7 @@ pub async fn build_with_options(
         monitor: Arc::clone(&monitor),
         notices,
         is_only_bank: network.definition().banks.len() == 1,
-        must_compare,
+        comparisons_due,
     };
     // Read the copies of the bank's signed records kept on a second disk. `prepare` submits them to
     // the ledger: if the journal lacks one, the journal is out of date.

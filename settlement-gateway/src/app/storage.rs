@@ -5,6 +5,7 @@ use crate::bank::archiver::Loaded;
 use crate::bank::high_water::{HighWater, load_checked};
 use crate::bank::mark::Mark;
 use crate::bank::publisher::{Cursor, Start};
+use crate::base::bounds::MESH_INDEX_CACHE_BYTES;
 use crate::base::clock::Clock;
 use crate::recovery::named_grants;
 use crate::recovery::operations_file::{OperationsFileState, WriteError};
@@ -57,8 +58,10 @@ pub(super) async fn open_with_node(
     config: daemon::Config,
     controls: Vec<Control>,
 ) -> Result<(OpenedStorage, Node), BuildError> {
+    let mut platform = Platform::default();
+    platform.store.cache_bytes = MESH_INDEX_CACHE_BYTES;
     // The journal goes first, because starting the node blocks this task.
-    match tokio::join!(biased; opening, Daemon::start_with(config, Platform::default(), controls)) {
+    match tokio::join!(biased; opening, Daemon::start_with(config, platform, controls)) {
         (Ok(opened), node) => Ok((opened, node?)),
         (Err(error), node) => {
             if let Ok((daemon, ..)) = node {

@@ -19,7 +19,7 @@ use hundi_node::daemon::{Daemon, DaemonEvent, Listener};
 use hundi_node::engine::{Control, Event};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 use std::{future, mem};
 
@@ -45,8 +45,8 @@ pub(crate) struct Intake {
     pub(crate) notices: Arc<NoticeSignals>,
     /// Whether the network has no other bank to pass payments to.
     pub(crate) is_only_bank: bool,
-    /// Set while the journal may lack items that the node has already submitted.
-    pub(crate) must_compare: Arc<AtomicBool>,
+    /// Above zero while the journal may lack items that the node has already submitted.
+    pub(crate) comparisons_due: Arc<AtomicUsize>,
 }
 
 /// A submission, and the key of each of its items.
@@ -92,7 +92,7 @@ impl Intake {
         loop {
             let has_missed = take_missed_flag(&listener.missed);
             if has_missed
-                || self.must_compare.load(Ordering::Acquire)
+                || self.comparisons_due.load(Ordering::Acquire) > 0
                 || rescan_at <= Instant::now()
             {
                 rescan_at = Instant::now() + self.rescan;
@@ -124,8 +124,8 @@ impl Intake {
     /// # Errors
     /// Fails if the gateway is shutting down or the journal is unavailable.
     pub(crate) async fn submit_backlog(&self) -> Result<(), AskBankError> {
-        let is_full = self.must_compare.load(Ordering::Acquire);
-        let keys = self.daemon.ask(move |engine, shelf| match is_full {
+        let comparisons = self.comparisons_due.load(Ordering::Acquire);
+        let keys = self.daemon.ask(move |engine, shelf| match comparisons > 0 {
             true => engine.keys(shelf),
             false => engine.unsubmitted_keys(shelf),
         });
@@ -139,7 +139,7 @@ impl Intake {
             }
         }
         self.submit(batch).await?;
-        self.must_compare.fetch_and(!is_full, Ordering::AcqRel);
+        self.comparisons_due.fetch_sub(comparisons, Ordering::AcqRel);
         Ok(())
     }
 
@@ -237,7 +237,13 @@ impl Intake {
         // The span has error level so that no log filter removes its id from the messages inside.
         let span = tracing::error_span!("mesh", id = task::new_correlation_id());
         let since = Instant::now();
-        let outputs = self.bank.submit_and_sign(submission).instrument(span.clone()).await?;
+        // Nobody waits for an answer to the bank's own records.
+        let is_awaited =
+            keys.iter().any(|key| matches!(key, Key::Entry(..) | Key::Receipt(..) | Key::Proof(_)));
+        let outputs = match is_awaited {
+            true => self.bank.submit_and_sign(submission).instrument(span.clone()).await?,
+            false => self.bank.submit(submission).instrument(span.clone()).await?,
+        };
         self.monitor.metrics.record_mesh_submission(since.elapsed());
         let later = outputs.verdicts.iter().filter(|verdict| is_deferred(verdict)).count();
         span.in_scope(|| tracing::debug!(items, later, "items from the mesh"));

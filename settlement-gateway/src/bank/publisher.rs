@@ -26,7 +26,7 @@ use hundi_node::engine::{Control, ask};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use tokio::sync::mpsc;
 
 /// Journal events whose records are read at once.
@@ -54,13 +54,20 @@ pub(crate) struct Cursor {
 }
 
 impl Cursor {
-    /// Decodes a stored cursor, if it belongs to this journal.
+    /// Decodes a stored cursor, if it belongs to this journal and no recovery has followed it.
     pub(crate) fn check(
         stored: Option<&[u8]>,
         journal: &dyn JournalStore,
     ) -> Result<Option<Self>, StoreError> {
         let Some(Ok(cursor)) = stored.map(serde_json::from_slice::<Self>) else { return Ok(None) };
-        Ok(cursor.seen.is_in(journal)?.then_some(cursor))
+        let mut is_valid = cursor.seen.is_in(journal)?;
+        if is_valid {
+            journal.read(cursor.published + 1, &mut |event| {
+                is_valid = !is_recovery(&event);
+                is_valid
+            })?;
+        }
+        Ok(is_valid.then_some(cursor))
     }
 }
 
@@ -91,8 +98,8 @@ pub(crate) struct Publisher {
     pub(crate) bank: (NetworkId, BankNumber),
     pub(crate) inbox: mpsc::Receiver<Publication>,
     pub(crate) notices: Arc<NoticeSignals>,
-    /// Set until the intake has done its part of a full comparison. No cursor is stored meanwhile.
-    pub(crate) must_compare: Arc<AtomicBool>,
+    /// Full comparisons of which the intake has yet to do its part. No cursor is stored meanwhile.
+    pub(crate) comparisons_due: Arc<AtomicUsize>,
     pub(crate) progress: Progress,
 }
 
@@ -162,7 +169,7 @@ impl Publisher {
     }
 
     async fn compare_fully(&mut self, last: Option<Mark>) -> Result<(), Stopped> {
-        self.must_compare.store(true, Ordering::Release);
+        self.comparisons_due.fetch_add(1, Ordering::AcqRel);
         let records = self.read(|journal| journal.records()).await?;
         self.progress.is_behind = true;
         self.publish_all(records, last).await
@@ -192,7 +199,7 @@ impl Publisher {
 
     async fn store_cursor(&self) -> Result<(), Stopped> {
         let Progress { published, seen, .. } = self.progress;
-        let seen = seen.filter(|_| !self.must_compare.load(Ordering::Acquire));
+        let seen = seen.filter(|_| self.comparisons_due.load(Ordering::Acquire) == 0);
         let cursor = seen.and_then(|seen| serde_json::to_vec(&Cursor { published, seen }).ok());
         self.daemon.control(Control::BankCursor { cursor }).await
     }
@@ -253,13 +260,7 @@ fn read_page(
     let (mut page, mut ids, mut last) = (Page::default(), BTreeMap::new(), None);
     journal.read(after + 1, &mut |event| {
         ids.extend(signed_record(&event, &network, bank));
-        page.has_recovery |= matches!(
-            event.change,
-            Change::FaultFound { .. }
-                | Change::Resumed
-                | Change::Restored { .. }
-                | Change::TakenOver { .. }
-        );
+        page.has_recovery |= is_recovery(&event);
         last.insert(event).number - after < PAGE_EVENTS as u64
     })?;
     page.last = last.as_ref().map(Mark::from_event);
@@ -270,6 +271,16 @@ fn read_page(
         page.records.extend(journal.record(&key)?.filter(is_current));
     }
     Ok(page)
+}
+
+fn is_recovery(event: &Event) -> bool {
+    matches!(
+        event.change,
+        Change::FaultFound { .. }
+            | Change::Resumed
+            | Change::Restored { .. }
+            | Change::TakenOver { .. }
+    )
 }
 
 /// The key and id of the record that an event published.

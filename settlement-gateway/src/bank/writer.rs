@@ -203,8 +203,9 @@ impl<B: Fn(&[Event]), A: Fn(&Unit) -> Result<(), StoreError>> WriterState<B, A> 
             drop(reply.send(answer));
         }
         answers.into_iter().for_each(|tell| tell());
-        let mut records = mem::take(&mut unit.records);
-        records.extend(heard);
+        // The other gateways' records are the earlier ones, and this one's may need them.
+        let mut records = heard;
+        records.append(&mut unit.records);
         if !records.is_empty() {
             let marks = unit.events.last().map(Mark::from_event).into_iter().chain(remote_last);
             let last = marks.max_by_key(|mark| mark.event);

@@ -110,6 +110,13 @@ pub(crate) const UNIT_EVENTS_MAX: usize = 8192;
 /// Journal events held in memory before they are archived as one page, at about 1 KB each.
 pub(crate) const PAGE_EVENTS: usize = 16_384;
 
+/// Devices whose records the mesh node keeps in memory: more than can be connected, so that a
+/// payment's cost does not depend on how many are.
+pub(crate) const MESH_RESIDENT_AUTHORS: usize = 20_000;
+
+/// Bytes of the mesh store's index that are cached, enough for those devices.
+pub(crate) const MESH_INDEX_CACHE_BYTES: u64 = 96 << 20;
+
 /// Minimum events between snapshots. Replaying this many at startup takes about a second.
 pub(crate) const SNAPSHOT_EVENTS_MIN: usize = 262_144;
 /// Maximum events between snapshots, so that replaying them leaves room in a 30-second failover.
