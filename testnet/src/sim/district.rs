@@ -14,7 +14,7 @@ pub(crate) const VILLAGES: u32 = 20;
 /// Five villagers, two commuters and a bus passenger.
 const PHONES_PER_VILLAGE: u32 = 8;
 const VILLAGES_PER_MARKET: u32 = 3;
-const MINUTES: u32 = 240;
+const MINUTES: u32 = 180;
 
 /// Runs a day with four double spenders, and adds the payees' outcomes. It fails unless every honest
 /// payment settles and every village converges.

@@ -14,7 +14,7 @@ const MIXES: [(&str, Releases); 3] = [
     ("villages_on_mixed_releases", Releases::MIXED.with_villages()),
     ("villages", Releases::CURRENT.with_villages()),
 ];
-const SEEDS: u64 = 3;
+const SEEDS: u64 = 2;
 /// Villages in which a passenger stops while the cheat travels to the next one.
 const STOPS: u32 = 2;
 

@@ -76,7 +76,7 @@ impl Village {
         };
         secrets.founding(&network.id()).into_iter().try_for_each(|it| village.decide(it))?;
         for _ in 0..villagers {
-            let villager = village.enrol()?;
+            let villager = village.enrol(false)?;
             village.villagers.push((villager, 1));
         }
         Ok(village)
@@ -110,35 +110,42 @@ impl Village {
 
     /// Has the bank decide, and gives its records to the neighbour.
     fn decide(&mut self, input: Input) -> Result<()> {
+        let records = self.decide_elsewhere(input)?;
+        self.neighbour.publish(self.now, &records);
+        Ok(())
+    }
+
+    fn decide_elsewhere(&mut self, input: Input) -> Result<Vec<Vec<u8>>> {
         let entropy = blake3::hash(&self.bank.events().to_le_bytes()).into();
         let outputs = self.bank.handle(self.now, entropy, input, &self.keys)?;
         let is_bad = |it: &&Verdict| matches!(it, Verdict::Decided { outcome, .. } if *outcome != Outcome::Settled);
         let bad = outputs.verdicts.iter().find(is_bad);
         ensure!(bad.is_none(), "a scripted entry has not settled: {bad:?}");
-        self.neighbour.publish(self.now, &outputs.records);
-        Ok(())
+        Ok(outputs.records)
     }
 
-    fn enrol(&mut self) -> Result<Person> {
+    /// Enrols a customer with a limit. An alert, unlike an offer, comes without the enrolment grant.
+    fn enrol(&mut self, is_alert: bool) -> Result<Person> {
         let (number, network) = (self.customers, self.bank.network().id());
         self.customers += 1;
         let sealing = self.keys.sealing.first().context("no sealing key")?.public();
         let person = Person::of_seed(network, sealing, seed(number as usize));
         self.decide(Input::OpenCustomer { customer: customer(number) })?;
-        let inputs = enrolment(number, person.author.key, person.sealing.public());
-        inputs.into_iter().chain([limit(person.author.key)]).try_for_each(|it| self.decide(it))?;
-        Ok(person)
+        for input in enrolment(number, person.author.key, person.sealing.public()) {
+            if is_alert { self.decide_elsewhere(input).map(drop) } else { self.decide(input) }?;
+        }
+        self.decide(limit(person.author.key)).map(|()| person)
     }
 
     /// Freezes phones elsewhere, and lets new travellers pay.
     fn begin_day(&mut self) -> Result<()> {
         for _ in 0..FREEZES_PER_DAY {
-            let author = self.enrol()?.author.key;
+            let author = self.enrol(true)?.author.key;
             self.decide(Input::Freeze { author, reason: FreezeReason::Lost })?;
         }
         let mut items = Vec::new();
         for shop in 0..self.villagers.len() / VILLAGERS_PER_TRAVELLER {
-            let (mut traveller, (shop, _)) = (self.enrol()?, &self.villagers[shop]);
+            let (mut traveller, (shop, _)) = (self.enrol(false)?, &self.villagers[shop]);
             let paid = traveller.pay(shop, LIMIT_MINOR / 2);
             items.extend([paid.item.clone(), shop.receipt(&paid, PayeeVerdict::Accepted)]);
         }
