@@ -18,8 +18,9 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 
-/// Phones that are between connecting and their first limit at once.
-const CONNECTING_MAX: usize = 64;
+/// One in so many phones is between connecting and its first limit at once. All share one thread, and
+/// a gateway hangs up on those that wait too long for it.
+const CONNECTING_ONE_IN: usize = 150;
 
 /// Creates a bank, and writes its customers into the stopped gateway's books. The first `count` get
 /// a device.
@@ -88,7 +89,8 @@ impl Crowd {
         let mut crowd = Self { orders: Vec::new(), wall_codes, events, address, gateway_pid };
         let mut waiting = devices.into_iter().enumerate();
         for ready in 0..crowd.wall_codes.len() {
-            let room = ready + CONNECTING_MAX - crowd.orders.len();
+            let room =
+                ready + crowd.wall_codes.len().div_ceil(CONNECTING_ONE_IN) - crowd.orders.len();
             for (number, device) in waiting.by_ref().take(room) {
                 crowd.orders.push(phone::spawn(number, device, address, report.clone()));
             }
