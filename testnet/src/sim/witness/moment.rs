@@ -39,14 +39,15 @@ impl Witness {
         let keys = if whole { engine.keys(disk) } else { Vec::new() };
         // The nodes of a village agree only on its members.
         let is_village = node.device.village.is_some();
-        for key in keys {
+        let is_guest = |author| is_village && !replica.is_member(&author);
+        for key in keys.into_iter().filter(|key| !key.author().is_some_and(is_guest)) {
             let Some(bytes) = shelf.item(&key) else { continue };
             let item = self.facts.items.note(&bytes);
             let in_core = match key {
                 // A wallet keeps open payments of its own even where its replica holds them no more.
                 Key::Entry(..) => entries.contains(&key),
                 Key::Receipt(..) => false,
-                _ => !is_village || key.author().is_none_or(|author| replica.is_member(&author)),
+                _ => true,
             };
             if in_core { core.push(item) } else { cache.push(item) }
         }
