@@ -35,10 +35,10 @@ use hundi_transports::ble::hint;
 use links::{Carrier, Transports};
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use thiserror::Error;
-use tokio::sync::{Mutex, mpsc, oneshot, watch};
+use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
 
 pub use bluetooth::{Adapter, Bluetooth, Invitation, NoBluetooth, SEARCH_S};
@@ -280,19 +280,29 @@ impl Daemon {
     /// # Errors
     /// When the daemon has stopped.
     pub async fn join_village(&self, name: VillageName) -> Result<(), Stopped> {
-        let (mut village, id) = (self.village.lock().await, Some(name.id()));
-        *village = (Some(name), true);
-        self.control(Control::Village { id }).await
+        self.set_village(Some(name), true).await
     }
 
     /// Joins the village that the bank names, unless the owner chose one.
     pub(crate) async fn follow_village(&self, name: Option<VillageName>) -> Result<(), Stopped> {
-        let (current, is_chosen) = &mut *self.village.lock().await;
-        if *is_chosen || *current == name {
-            return Ok(());
+        self.set_village(name, false).await
+    }
+
+    async fn set_village(&self, name: Option<VillageName>, is_chosen: bool) -> Result<(), Stopped> {
+        // The request is sent under the lock, so the engine sees concurrent changes in the same order.
+        let permit = self.requests.reserve().await.map_err(|_| Stopped)?;
+        let (current, was_chosen) = &mut *self.village();
+        if is_chosen || !*was_chosen && *current != name {
+            permit.send(Request::Control(Control::Village {
+                id: name.as_ref().map(VillageName::id),
+            }));
+            (*current, *was_chosen) = (name, is_chosen);
         }
-        *current = name;
-        self.control(Control::Village { id: current.as_ref().map(VillageName::id) }).await
+        Ok(())
+    }
+
+    fn village(&self) -> MutexGuard<'_, (Option<VillageName>, bool)> {
+        self.village.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The alerts held, and the limits that the engine and the transports have reached.
@@ -306,7 +316,7 @@ impl Daemon {
         });
         let (mut health, (alerts, of_engine)) = (MeshHealth::default(), query.await?);
         health.alerts = alerts;
-        health.village = self.village.lock().await.0.as_ref().map(ToString::to_string);
+        health.village = self.village().0.as_ref().map(ToString::to_string);
         let own = [
             ("send_queue", &self.counters.send_queue),
             ("gossip_pending", &self.counters.gossip),
