@@ -11,6 +11,9 @@ use siphasher::sip::SipHasher13;
 /// them, and the seed is known to all: a weaker hash would let them choose keys that are all in one place.
 pub type DeterministicMap<K, V> = IndexMap<K, V, BuildHasherDefault<SipHasher13>>;
 
+/// Entries that are reserved before they are read. The count may come from damaged bytes.
+const RESERVED_MAX: u32 = 1 << 21;
+
 /// Writes it as `borsh` writes every map.
 ///
 /// # Errors
@@ -30,8 +33,9 @@ pub fn serialize<K: BorshSerialize, V: BorshSerialize, W: Write>(
 pub fn deserialize<K: BorshDeserialize + Hash + Eq, V: BorshDeserialize, R: Read>(
     reader: &mut R,
 ) -> IoResult<DeterministicMap<K, V>> {
-    let mut found = DeterministicMap::default();
-    for _ in 0..u32::deserialize_reader(reader)? {
+    let (mut found, count) = (DeterministicMap::default(), u32::deserialize_reader(reader)?);
+    found.reserve(count.min(RESERVED_MAX) as usize);
+    for _ in 0..count {
         let (key, value) = BorshDeserialize::deserialize_reader(reader)?;
         if found.insert(key, value).is_some() {
             return Err(Error::new(ErrorKind::InvalidData, "duplicate map key"));

@@ -336,9 +336,13 @@ impl<'a> Draft<'a> {
     fn page(&mut self, subject: &[u8], key: &[u8]) -> Result<&mut Page, IndexError> {
         // Pages are split only in `finish`, so the page that sled names is the right one within this draft too.
         let range = page_key(subject, &[])..=page_key(subject, key);
-        let (at, bytes) = match self.db.range(range).next_back() {
-            Some(found) => found.map(|(at, bytes)| (at.to_vec(), Some(bytes)))?,
-            None => (page_key(subject, &[]), None),
+        let spans = |page: &Page| page.items.last().is_some_and(|last| key <= &last.key[..]);
+        let (at, bytes) = match self.pages.range(range.clone()).next_back() {
+            Some((at, (page, _))) if spans(page) => (at.clone(), None),
+            _ => match self.db.range(range).next_back() {
+                Some(found) => found.map(|(at, bytes)| (at.to_vec(), Some(bytes)))?,
+                None => (page_key(subject, &[]), None),
+            },
         };
         match self.pages.entry(at) {
             Entry::Occupied(entry) => Ok(&mut entry.into_mut().0),

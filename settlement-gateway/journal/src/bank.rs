@@ -23,7 +23,6 @@ use crate::state::{Author, Case, Customer, EntryState, GrantState, State};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use hundi_ledger::codec;
 use hundi_ledger::found::DeterministicMap;
 use hundi_ledger::id::{BankNumber, Hash, PublicKey, SealingKey, Serial};
 use hundi_ledger::money::{Amount, Currency};
@@ -70,6 +69,7 @@ pub struct Bank {
     pub(crate) date: Option<u64>,
     /// Debts from rebuilds. They are read from the history at the first tick.
     pub(crate) debts: Option<Debts>,
+    restored_events: u64,
 }
 
 impl Bank {
@@ -101,6 +101,7 @@ impl Bank {
             network,
             profile,
             penalty,
+            restored_events: state.number,
             state,
             sealing,
             past,
@@ -316,6 +317,11 @@ impl Bank {
         Image(self.state.clone())
     }
 
+    /// The number of events in the snapshot from which this bank was restored, or 0.
+    pub fn restored_events(&self) -> u64 {
+        self.restored_events
+    }
+
     /// Restores a bank from `snapshot`. `past` must contain all events up to that point. Returns
     /// `None` if the bytes are not a usable snapshot for this network.
     pub fn restore(
@@ -327,14 +333,15 @@ impl Bank {
         let prefixed = (2..=FORMAT).find_map(|format| {
             Some((format, snapshot.strip_prefix(snapshot_prefix(format).as_bytes())?))
         });
+        // Unlike a record, a snapshot is never hashed, so its encoding need not be proved canonical.
         let state: State = match prefixed {
             Some((format, rest)) => {
-                let (holds, state) = codec::decode(rest, usize::MAX).ok()?;
+                let (holds, state) = borsh::from_slice(rest).ok()?;
                 let mut state = State { holds, ..state };
                 state.holds.format = format;
                 state
             }
-            None => codec::decode(snapshot, usize::MAX).ok()?,
+            None => borsh::from_slice(snapshot).ok()?,
         };
         network.bank(state.bank)?;
         if !state.has_recovered_checkpoints() {

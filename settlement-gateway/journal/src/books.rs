@@ -9,9 +9,9 @@ use crate::books::account::Account;
 use crate::books::transaction::Transaction;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
-use borsh::io::{ErrorKind, Read, Result as IoResult, Write};
+use borsh::io::{Error, ErrorKind, Read, Result as IoResult, Write};
 use borsh::{BorshDeserialize, BorshSerialize};
-use hundi_ledger::found::{self, DeterministicMap};
+use hundi_ledger::found::DeterministicMap;
 use hundi_ledger::money::{Amount, Currency};
 use indexmap::map::Entry;
 
@@ -154,9 +154,11 @@ impl BorshSerialize for Books {
 impl BorshDeserialize for Books {
     fn deserialize_reader<R: Read>(reader: &mut R) -> IoResult<Self> {
         let mut books = Self::default();
-        let rows: DeterministicMap<(Account, Currency), i128> = found::deserialize(reader)?;
-        for ((account, currency), balance) in rows {
-            books.balances.entry(currency).or_default().insert(account, balance);
+        for _ in 0..u32::deserialize_reader(reader)? {
+            let (account, currency, balance) = BorshDeserialize::deserialize_reader(reader)?;
+            if books.balances.entry(currency).or_default().insert(account, balance).is_some() {
+                return Err(Error::new(ErrorKind::InvalidData, "duplicate account"));
+            }
         }
         Ok(books)
     }

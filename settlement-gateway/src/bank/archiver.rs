@@ -154,7 +154,7 @@ impl ReservedJob {
 pub(crate) struct Archiver {
     worker: Worker<Job>,
     progress: Arc<Progress>,
-    /// Number of the last event covered by a snapshot taken since the archiver started.
+    /// Number of the last event covered by the newest snapshot that this gateway loaded or took.
     saved: u64,
 }
 
@@ -168,20 +168,18 @@ struct Progress {
 }
 
 impl Archiver {
-    /// Spawns the archiver thread.
+    /// Spawns the archiver thread for a bank that has just been loaded.
     ///
     /// # Errors
     /// Fails if the thread cannot be spawned.
-    pub(crate) fn start(journal: Arc<dyn JournalStore>) -> io::Result<Self> {
+    pub(crate) fn start(journal: Arc<dyn JournalStore>, bank: &Bank) -> io::Result<Self> {
         let done = Arc::new(Progress::default());
         let worker_progress = Arc::clone(&done);
         // The queue fits one archive job and one snapshot job. While it is full, `due_jobs`
         // postpones new ones instead of blocking.
         let worker =
             Worker::start("keep", 2, move |inbox| work(&*journal, inbox, &worker_progress))?;
-        // The stored snapshot's event number is unknown here. Assuming 0 makes the next snapshot
-        // early rather than late.
-        Ok(Self { worker, progress: done, saved: 0 })
+        Ok(Self { worker, progress: done, saved: bank.restored_events() })
     }
 
     /// Evicts archived events from memory and returns any archive or snapshot jobs that are due.
@@ -311,6 +309,23 @@ mod tests {
         assert_eq!(bank.snapshot(), gateway.bank.snapshot());
         assert!(bank.past().fresh() < 10);
         assert_eq!(gateway.journal.archived().unwrap(), bank.events() / 10 * 10);
+    }
+
+    #[test]
+    fn next_snapshot_is_counted_from_the_one_that_was_loaded() {
+        let dir = tempfile::tempdir().unwrap();
+        let journal = Embedded::open(dir.path(), network().id()).unwrap();
+        let mut gateway = TestGateway::load(Arc::new(journal)).unwrap();
+        let saved = |gateway: &TestGateway| {
+            let (bank, _) = load(&gateway.journal, &network(), BANK).unwrap();
+            Archiver::start(Arc::clone(&gateway.journal), &bank).unwrap().saved
+        };
+        gateway.decide([1; 32], &founding()).unwrap();
+        assert_eq!(saved(&gateway), 0);
+        let image = gateway.bank.image();
+        gateway.journal.save(&snapshot(&image, &Tally::default(), 0)).unwrap();
+        gateway.decide([1; 32], &Person::new(1).joining()).unwrap();
+        assert_eq!(saved(&gateway), image.last());
     }
 
     fn away() -> StoreError {

@@ -240,7 +240,7 @@ impl BankThread {
         let signer = SigningThread::start(&self.keys).map_err(BankTaskError::Thread)?;
         loop {
             let journal = Arc::clone(&self.journal);
-            let archiver = Archiver::start(journal).map_err(BankTaskError::Thread)?;
+            let archiver = Archiver::start(journal, &self.bank).map_err(BankTaskError::Thread)?;
             let (journal, monitor) = (Arc::clone(&self.journal), Arc::clone(&self.monitor));
             let ahead = {
                 let journal = Arc::clone(&journal);

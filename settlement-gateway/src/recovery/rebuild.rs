@@ -513,8 +513,8 @@ pub(crate) fn placeholder_rows(
     db: &dyn Database,
     named: &[(CustomerId, AccountRow)],
 ) -> Result<Vec<(CustomerId, AccountRow)>, StoreError> {
-    let mut known: BTreeSet<CustomerId> = named.iter().map(|(customer, _)| *customer).collect();
-    known.extend(db.accounts()?.into_iter().map(|(customer, _)| customer));
+    let known: BTreeSet<CustomerId> =
+        named.iter().chain(&db.accounts()?).map(|(customer, _)| *customer).collect();
     let unnamed = bank
         .customers()
         .iter()

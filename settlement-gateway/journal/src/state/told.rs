@@ -1,7 +1,7 @@
 //! Recovered checkpoints: evidence of the outcomes of entries that were lost in a restore from
 //! backup.
 
-use crate::state::State;
+use crate::state::{Author, State};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use borsh::io::{Error, ErrorKind, Read, Result as IoResult, Write};
@@ -117,6 +117,12 @@ impl BorshDeserialize for RecoveredCheckpoints {
     }
 }
 
+impl Author {
+    fn has_missing_amount(&self) -> bool {
+        self.grants.values().any(|grant| !grant.missing.is_zero())
+    }
+}
+
 impl State {
     /// Stores a recovered checkpoint if settled entries of its author are missing.
     pub(crate) fn store_recovered(&mut self, record: &Checkpoint) {
@@ -128,13 +134,12 @@ impl State {
     /// Whether every author with missing entries has a recovered checkpoint. Snapshots of older
     /// releases stored none.
     pub(crate) fn has_recovered_checkpoints(&self) -> bool {
-        let mut lacking = self.authors.keys().filter(|key| self.has_missing_entries(key));
-        lacking.all(|key| self.recovered.0.contains_key(key))
+        let mut lacking = self.authors.iter().filter(|(_, author)| author.has_missing_amount());
+        lacking.all(|(key, _)| self.recovered.0.contains_key(key))
     }
 
     fn has_missing_entries(&self, author: &PublicKey) -> bool {
-        let author = self.authors.get(author);
-        author.is_some_and(|it| it.grants.values().any(|grant| !grant.missing.is_zero()))
+        self.authors.get(author).is_some_and(|it| it.has_missing_amount())
     }
 
     /// Reduces the grant's `missing` amount if the entry just paid is one that a restore had lost.

@@ -303,7 +303,7 @@ impl Embedded {
 impl JournalStore for Embedded {
     fn snapshot(&self) -> Result<Option<Snapshot>, StoreError> {
         let Some(SnapshotMeta { last, parts }) = self.snapshot_meta()? else { return Ok(None) };
-        let mut bytes = Vec::new();
+        let mut bytes = Vec::with_capacity(parts as usize * VALUE_BYTES_MAX);
         for part in 0..parts {
             let part = self.store.get(PARTS, &part_key(last, part))?;
             bytes.extend(part.ok_or_else(|| self.missing(last))?);

@@ -96,6 +96,10 @@ impl TopicIndex {
         let mut orphans = Vec::new();
         for subject in store.subjects() {
             let subject = subject?;
+            // Shorter subjects come first. The longer ones include every author's records.
+            if subject.len() > RUN.len() + size_of::<u64>() {
+                break;
+            }
             let id = subject.strip_prefix(RUN).and_then(|id| id.first_chunk());
             let id = id.map(|id| u64::from_be_bytes(*id));
             if id.is_some_and(|id| listed.iter().all(|run| run.id != id)) {

@@ -22,7 +22,7 @@ pub(super) async fn newest(session: &mut Session) -> Result<Option<Snapshot>, Pg
             return Ok(None);
         };
         let (last, parts): (i64, i64) = (row.get(0), row.get(1));
-        let mut bytes = Vec::new();
+        let mut bytes = Vec::with_capacity(usize::try_from(parts).unwrap_or(0) * PART_BYTES);
         for at in 0..parts {
             match session.within(client.query_opt(&part, &[&last, &at])).await? {
                 Some(row) => bytes.extend(row.get::<_, &[u8]>(0)),
