@@ -6,9 +6,7 @@
 use crate::config::Config;
 use crate::engine::{Engine, Parts};
 use crate::error::LoadError;
-
 use crate::open::new_replica;
-
 use crate::relay::{Faults, Relay, author_of, is_mark, is_summary};
 use crate::step::StoreOverlay;
 use crate::wallet::{Keys, Wallet};

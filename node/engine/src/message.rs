@@ -165,7 +165,7 @@ mod tests {
     use hundi_ledger::id::PublicKey;
 
     #[test]
-    fn gateway_and_card_messages_decode_only_at_their_exact_length() {
+    fn gateway_card_and_village_messages_decode_only_at_their_exact_length() {
         let author = AuthorId { bank: BankNumber(1), key: PublicKey([2; 32]) };
         let watched = alloc::vec![Watched { author, held: Some(Serial(3)) }; 2];
         let proof =
@@ -174,6 +174,7 @@ mod tests {
             Message::Watch(List::new(watched).unwrap()),
             Message::GatewayProof(proof),
             Message::Restored { at: 6 },
+            Message::Village([7; 8]),
             Message::Card { party: author, sealed: [5; SEALED_BYTES] },
         ] {
             let bytes = message.encode();

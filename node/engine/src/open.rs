@@ -8,7 +8,6 @@
 use crate::config::Config;
 use crate::engine::{Engine, Parts};
 use crate::error::LoadError;
-
 use crate::relay::{Faults, Relay, author_of, is_mark, is_summary, marks};
 use crate::step::StoreOverlay;
 use crate::wallet::{Keys, Wallet};

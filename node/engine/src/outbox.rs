@@ -81,3 +81,30 @@ impl Outbox {
 fn row_key(key: &Key) -> Vec<u8> {
     [PREFIX, blake3::hash(&codec::encode(key)).as_bytes()].concat()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::step::StoreOverlay;
+    use hundi_ledger::id::{BankNumber, NetworkId};
+
+    #[test]
+    fn overflow_is_counted_and_withholds_the_cursor_until_the_next_start() {
+        let key =
+            |number: usize| Key::Certificate(BankNumber((number >> 16) as u16), number as u16);
+        let keys = (1..OUTBOX_ITEMS_MAX).map(|number| (key(number), ())).collect();
+        let mut outbox = Outbox { is_enabled: true, keys, ..Outbox::default() };
+        let shelf = BTreeMap::new();
+        let mut step =
+            Step::new(0, [0; 32], NetworkId([0; 32]), &shelf, StoreOverlay::default(), 0);
+        outbox.set_cursor(&mut step, Some(b"first".into()));
+        outbox.add(&mut step, key(0));
+        assert_eq!((outbox.cursor(), step.caps.len()), (Some(&b"first"[..]), 0));
+
+        outbox.add(&mut step, key(OUTBOX_ITEMS_MAX));
+        assert_eq!((outbox.cursor(), &step.caps[..]), (None, &[Cap::DeferredItems][..]));
+        outbox.remove(&mut step, &key(0));
+        outbox.set_cursor(&mut step, Some(b"second".into()));
+        assert_eq!(outbox.cursor(), None);
+    }
+}

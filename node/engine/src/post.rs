@@ -18,9 +18,7 @@ use crate::message::{Message, PaymentAck, Reply};
 use crate::offer;
 use crate::output::Payload;
 use crate::step::Step;
-
 use alloc::vec::Vec;
-
 use cards::SealedCards;
 use hundi_ledger::codec::List;
 use hundi_ledger::id::{AuthorId, Hash};

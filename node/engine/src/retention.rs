@@ -55,7 +55,7 @@ struct Age {
     receipts: Vec<(u32, [u8; 4])>,
 }
 
-/// What has expired of one author.
+/// One author's expired receipts, and whether it is an expired guest.
 pub(crate) struct Expired {
     pub(crate) receipts: Vec<Hash>,
     pub(crate) is_guest: bool,
@@ -146,7 +146,7 @@ impl Retention {
         !self.due.is_empty() || !self.evicting.is_empty()
     }
 
-    /// Visits the next page of the sweep: stamps what is new, and returns what has expired.
+    /// Visits the next page of the sweep: stamps new receipts and guests, and returns expired ones.
     pub(crate) fn sweep(
         &mut self,
         step: &mut Step<'_>,
@@ -230,4 +230,26 @@ pub(crate) fn take_page(authors: &mut Vec<AuthorId>) -> Vec<AuthorId> {
 
 fn tombstone_key(row: &TombstoneRow) -> Vec<u8> {
     [TOMBSTONE_PREFIX, &codec::encode(row)].concat()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::step::StoreOverlay;
+
+    #[test]
+    fn tombstones_beyond_the_limit_are_counted_and_not_kept() {
+        let mut replica = Replica::new(hundi_people::Issuer::new("test").network);
+        let shelf = BTreeMap::new();
+        let mut step = Step::new(0, [0; 32], replica.network(), &shelf, StoreOverlay::default(), 0);
+        let mut retention = Retention::default();
+        retention.set_policy(Some(Policy::Village), None);
+        let id = |number: usize| Hash(blake3::hash(&number.to_le_bytes()).into());
+        let ids: Vec<Hash> = (0..TOMBSTONES_MAX).map(id).collect();
+        retention.add_tombstones(&mut step, &mut replica, &ids);
+        assert_eq!(step.caps, []);
+        retention.add_tombstones(&mut step, &mut replica, &[id(TOMBSTONES_MAX)]);
+        assert_eq!(step.caps, [Cap::Tombstones]);
+        assert_eq!(replica.tombstones().len(), TOMBSTONES_MAX);
+    }
 }

@@ -168,9 +168,14 @@ impl Issuer {
 
     /// What the bank says at that time, with no freezes.
     pub fn bulletin(&self, epoch: u32, time: u32) -> Vec<u8> {
+        self.bulletin_of(BankNumber(1), epoch, time)
+    }
+
+    /// [`Issuer::bulletin`] of one of the banks.
+    pub fn bulletin_of(&self, bank: BankNumber, epoch: u32, time: u32) -> Vec<u8> {
         let bulletin = Bulletin {
             version: VERSION,
-            bank: BankNumber(1),
+            bank,
             certificate: 1,
             epoch,
             time,

@@ -11,7 +11,6 @@ use crate::wallet::Wallet;
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use hundi_ledger::id::AuthorId;
-
 use hundi_ledger::replica::Key;
 use hundi_ledger::sort::OrderBy;
 

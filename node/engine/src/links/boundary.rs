@@ -10,6 +10,7 @@
 
 use super::carrier::payers;
 use super::{Link, Links};
+use crate::caps::Cap;
 use crate::input::{LinkId, LinkKind};
 use crate::limits::FOREIGN_PAYERS_MAX;
 use crate::message::Message;
@@ -178,15 +179,19 @@ impl Links {
     /// receipts, and the peer's own records.
     pub(super) fn choose_for_foreign(
         &mut self,
+        step: &mut Step<'_>,
         replica: &Replica,
         id: LinkId,
         own: &BTreeSet<Key>,
     ) {
         let Some(link) = self.links.get_mut(&id) else { return };
         let payers = payers(own);
-        let undecided = replica.undecided().filter(|(author, _)| payers.contains(author));
-        let chosen: Vec<_> =
-            undecided.map(|(author, state)| (*author, state)).take(FOREIGN_PAYERS_MAX).collect();
+        let undecided = replica.undecided().map(|(author, state)| (*author, state));
+        let mut undecided = undecided.filter(|(author, _)| payers.contains(author));
+        let chosen: Vec<_> = undecided.by_ref().take(FOREIGN_PAYERS_MAX).collect();
+        if undecided.next().is_some() {
+            step.reached(Cap::ForeignPayers);
+        }
         // Offering a guest's records would fetch its grants, and make every passer-by a member.
         let peer = link.proven.filter(|peer| replica.is_member(peer));
         let authors = chosen.iter().map(|(author, _)| *author).chain(peer).collect();

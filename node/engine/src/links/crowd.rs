@@ -3,8 +3,8 @@
 //! The phones that most recently connected or delivered new items are in the *front* set and are
 //! served like any link. The rest (the *crowd*) stay connected and continue their sessions, but are
 //! pushed only items that concern them. Their bank notifies them of incoming payments. A phone that
-//! syncs only its own records needs nothing else, and joins the crowd after its first session. The cost of
-//! a payment is therefore independent of the number of phones.
+//! syncs only its own records needs nothing else, and joins the crowd after its first session. The
+//! cost of a payment is therefore independent of the number of phones.
 
 use super::{Link, Links};
 use crate::caps::Cap;

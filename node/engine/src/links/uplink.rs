@@ -102,7 +102,7 @@ impl Links {
         own: &BTreeSet<Key>,
     ) {
         if self.is_foreign(id) {
-            return self.choose_for_foreign(replica, id, own);
+            return self.choose_for_foreign(step, replica, id, own);
         }
         let Some(link) = self.links.front.get_mut(&id) else { return };
         let (is_uplink, carrier) = (link.is_uplink(), &mut self.carrier);

@@ -1,9 +1,9 @@
-//! What the nodes of one village, and of different villages, exchange.
+//! Replication within a village and across its boundary.
 
 use crate::bank::{author, sealing};
-use crate::world::{Over, World};
+use crate::world::{Over, TAG_VILLAGE, World};
 use hundi_engine::control::FullSync;
-use hundi_engine::{Config, Control};
+use hundi_engine::{Config, Control, Input};
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_ledger::record::grant::Grant;
 use hundi_ledger::replica::Key;
@@ -165,4 +165,43 @@ fn first_contact_with_another_village_does_not_grow_with_it() {
         world.bytes
     });
     assert_eq!(bytes[0], bytes[1]);
+}
+
+#[test]
+fn repeated_or_truncated_village_id_does_not_open_the_boundary() {
+    for id in [&[SITAPUR; 8][..], &[RAMPUR; 7], &[]] {
+        let mut world = World::new();
+        let [local, neighbour] = [1, 2].map(|seed| phone(&mut world, seed, 1_000, RAMPUR));
+        let visitor = phone(&mut world, 3, 1_000, SITAPUR);
+        world.publish(local, records(&world, 4, 1_000));
+        let link = world.connect(local, visitor, Over::Link);
+        world.pass(5);
+        for _ in 0..100 {
+            world.input(local, Input::Message { link, bytes: [&[TAG_VILLAGE], id].concat() });
+            world.run();
+        }
+        assert_eq!(world.devices[local].engine.peers().len(), usize::from(id.len() == 8));
+        world.meet(local, neighbour, 60);
+        assert!(agree(&world, local, neighbour));
+        assert_eq!(members(&world, visitor), [3].into());
+    }
+}
+
+#[test]
+#[ignore = "long: 129 payers"]
+fn shop_offers_another_village_128_payers_and_counts_the_excess() {
+    let mut world = World::new();
+    let shop = phone(&mut world, 1, 0, RAMPUR);
+    let (visitor, neighbour) = (phone(&mut world, 2, 0, SITAPUR), phone(&mut world, 3, 0, RAMPUR));
+    for seed in 4..133 {
+        let payer = phone(&mut world, seed, 1_000, 3);
+        world.pay_at_stall(payer, shop, 100);
+    }
+    let is_counted = |world: &World| {
+        world.mesh_status(shop).limits_reached.iter().any(|it| it.0 == "foreign_payers")
+    };
+    world.meet(shop, neighbour, 60);
+    assert_eq!((world.entries_stored(neighbour), is_counted(&world)), (129, false));
+    world.meet(shop, visitor, 60);
+    assert_eq!((world.entries_stored(visitor), is_counted(&world)), (128, true));
 }

@@ -1,6 +1,6 @@
-//! What a node deletes: expired receipts and guests, lapsed grants, and a full village's excess.
+//! Deletion of expired receipts and guests, lapsed grants, and a full village's excess.
 
-use crate::bank::{START, author};
+use crate::bank::{ELSEWHERE, START, author};
 use crate::boundary::{RAMPUR, join, phone, records};
 use crate::world::{Over, World};
 use hundi_engine::Control;
@@ -97,6 +97,20 @@ fn nothing_expires_without_a_village_or_by_the_phones_own_clock() {
     join(&mut world, carrier, RAMPUR);
     world.pass(60);
     assert_eq!(receipts(&world, carrier), 1);
+}
+
+#[test]
+fn another_banks_clock_expires_nothing() {
+    let (mut world, [carrier, _]) = market(RAMPUR);
+    pass_days(&mut world, 1, carrier, true);
+    let (other, ahead) = (author(ELSEWHERE).bank, world.now() + 50 * DAY as u32);
+    let items = vec![world.bank.certificate_of(other), world.bank.bulletin_of(other, 1, ahead)];
+    world.publish(carrier, items);
+    assert_eq!(world.devices[carrier].engine.replica().bank_time(other), ahead);
+    pass_days(&mut world, 2, carrier, true);
+    assert_eq!(receipts(&world, carrier), 1);
+    pass_days(&mut world, 2, carrier, true);
+    assert_eq!(receipts(&world, carrier), 0);
 }
 
 #[test]

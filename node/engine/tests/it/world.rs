@@ -24,7 +24,7 @@ use std::ops::Range;
 
 /// The last tag of a message that every release knows.
 const TAG_KNOWN_LAST: u8 = 18;
-const TAG_VILLAGE: u8 = 27;
+pub const TAG_VILLAGE: u8 = 27;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Over {
