@@ -14,7 +14,7 @@ use crate::bank::handle::{AskBankError, BankHandle};
 use crate::bank::high_water::HighWater;
 use crate::bank::mesh::Intake;
 use crate::bank::payee_notices::NoticeSignals;
-use crate::bank::publisher::{Progress, Publisher, Start};
+use crate::bank::publisher::{DueComparisons, Progress, Publisher};
 use crate::bank::task::{self, BankTaskError};
 use crate::base::bounds::{FREE_BYTES_MIN, MESH_RESIDENT_AUTHORS, PUBLISH_QUEUE_MAX};
 use crate::base::clock::Clock;
@@ -55,7 +55,6 @@ use listeners::{bind_compat, bind_public, serve_monitoring};
 use std::future::{Future, pending};
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 use storage::{Copies, OpenedStorage, RestoreState, find_start, open_journal, open_with_node};
 use tokio::net::TcpListener;
@@ -214,14 +213,14 @@ pub async fn build_with_options(
     }
     let (publish, inbox) = mpsc::channel(PUBLISH_QUEUE_MAX);
     let notices = Arc::new(NoticeSignals::default());
-    let comparisons_due = Arc::new(AtomicUsize::new(matches!(start, Start::Full { .. }).into()));
+    let comparisons_due = DueComparisons::at(&start);
     let publisher = Publisher {
         daemon: daemon.clone(),
         journal: Arc::clone(&journal),
         bank: (network.id(), number),
         inbox,
         notices: Arc::clone(&notices),
-        comparisons_due: Arc::clone(&comparisons_due),
+        comparisons_due: comparisons_due.clone(),
         progress: Progress::default(),
     };
     let publisher = tokio::spawn(publisher.run(start));

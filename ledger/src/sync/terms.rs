@@ -24,13 +24,13 @@ pub struct Terms {
     pub has_sent_alerts: bool,
     /// Uses only the protocol of releases without alert sync. For tests of mixed releases.
     pub is_earlier_release: bool,
-    /// What an opening announces about this side's village. None if it takes no part in villages.
+    /// The hint that this side's opening carries. None if it takes no part in villages.
     pub village: Option<VillageHint>,
     /// Reconciles only members and live alerts, as both sides must within a named village.
     pub members_only: bool,
 }
 
-/// What an opening reveals about its sender's village.
+/// Whether the sender of an opening belongs to a village. It does not reveal which.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum VillageHint {

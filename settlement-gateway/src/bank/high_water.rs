@@ -16,7 +16,6 @@ use hundi_journal::bank::Bank;
 use hundi_journal::event::Event;
 use hundi_ledger::id::BankNumber;
 use hundi_ledger::record::network::Network;
-
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
@@ -152,8 +151,8 @@ impl HighWater {
     }
 }
 
-/// Loads the bank's state from the journal. Halts payment processing if the
-/// journal lacks an event that this gateway had seen committed.
+/// Loads the bank's state from the journal. Halts payment processing if the journal lacks an event
+/// that this gateway had seen committed.
 pub(crate) fn load_checked(
     journal: &Arc<dyn JournalStore>,
     (network, number): (&Network, BankNumber),

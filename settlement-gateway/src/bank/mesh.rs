@@ -7,6 +7,7 @@
 use super::cards::CardIssuer;
 use super::handle::{AskBankError, BankHandle};
 use super::payee_notices::{NoticeSignals, PayeeNotifier};
+use super::publisher::DueComparisons;
 use super::task;
 use crate::storage::journal::JournalStore;
 use crate::telemetry::health::Monitor;
@@ -19,10 +20,9 @@ use hundi_node::daemon::{Daemon, DaemonEvent, Listener};
 use hundi_node::engine::{Control, Event};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use std::{future, mem};
-
 use tokio::time::Instant;
 use tracing::Instrument;
 
@@ -45,8 +45,8 @@ pub(crate) struct Intake {
     pub(crate) notices: Arc<NoticeSignals>,
     /// Whether the network has no other bank to pass payments to.
     pub(crate) is_only_bank: bool,
-    /// Above zero while the journal may lack items that the node has already submitted.
-    pub(crate) comparisons_due: Arc<AtomicUsize>,
+    /// While any is due, the journal may lack items that the node has already submitted.
+    pub(crate) comparisons_due: DueComparisons,
 }
 
 /// A submission, and the key of each of its items.
@@ -91,10 +91,7 @@ impl Intake {
         let mut rescan_at = Instant::now() + self.rescan;
         loop {
             let has_missed = take_missed_flag(&listener.missed);
-            if has_missed
-                || self.comparisons_due.load(Ordering::Acquire) > 0
-                || rescan_at <= Instant::now()
-            {
+            if has_missed || self.comparisons_due.any() || rescan_at <= Instant::now() {
                 rescan_at = Instant::now() + self.rescan;
                 if !should_continue(self.submit_backlog().await, &listener) {
                     return;
@@ -124,8 +121,11 @@ impl Intake {
     /// # Errors
     /// Fails if the gateway is shutting down or the journal is unavailable.
     pub(crate) async fn submit_backlog(&self) -> Result<(), AskBankError> {
-        let comparisons = self.comparisons_due.load(Ordering::Acquire);
-        let keys = self.daemon.ask(move |engine, shelf| match comparisons > 0 {
+        self.comparisons_due.serve(|is_full| self.submit_stored(is_full)).await
+    }
+
+    async fn submit_stored(&self, is_full: bool) -> Result<(), AskBankError> {
+        let keys = self.daemon.ask(move |engine, shelf| match is_full {
             true => engine.keys(shelf),
             false => engine.unsubmitted_keys(shelf),
         });
@@ -138,9 +138,7 @@ impl Intake {
                 }
             }
         }
-        self.submit(batch).await?;
-        self.comparisons_due.fetch_sub(comparisons, Ordering::AcqRel);
-        Ok(())
+        self.submit(batch).await
     }
 
     /// Reads items from the node, which may have deleted some.

@@ -82,6 +82,37 @@ pub(crate) enum Start {
     },
 }
 
+/// Full comparisons of which the intake has yet to do its part. They are counted, so that one
+/// requested during another is not lost.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct DueComparisons(Arc<AtomicUsize>);
+
+impl DueComparisons {
+    /// Those of a gateway that is starting.
+    pub(crate) fn at(start: &Start) -> Self {
+        Self(Arc::new(AtomicUsize::new(matches!(start, Start::Full { .. }).into())))
+    }
+
+    fn request(&self) {
+        self.0.fetch_add(1, Ordering::AcqRel);
+    }
+
+    pub(crate) fn any(&self) -> bool {
+        self.0.load(Ordering::Acquire) > 0
+    }
+
+    /// Tells `submit` whether any is due. If it succeeds, those that were due are done.
+    pub(crate) async fn serve<E, F: Future<Output = Result<(), E>>>(
+        &self,
+        submit: impl FnOnce(bool) -> F,
+    ) -> Result<(), E> {
+        let due = self.0.load(Ordering::Acquire);
+        submit(due > 0).await?;
+        self.0.fetch_sub(due, Ordering::AcqRel);
+        Ok(())
+    }
+}
+
 /// The records of consecutive events.
 #[derive(Default)]
 struct Page {
@@ -98,8 +129,8 @@ pub(crate) struct Publisher {
     pub(crate) bank: (NetworkId, BankNumber),
     pub(crate) inbox: mpsc::Receiver<Publication>,
     pub(crate) notices: Arc<NoticeSignals>,
-    /// Full comparisons of which the intake has yet to do its part. No cursor is stored meanwhile.
-    pub(crate) comparisons_due: Arc<AtomicUsize>,
+    /// No cursor is stored while any is due.
+    pub(crate) comparisons_due: DueComparisons,
     pub(crate) progress: Progress,
 }
 
@@ -169,7 +200,7 @@ impl Publisher {
     }
 
     async fn compare_fully(&mut self, last: Option<Mark>) -> Result<(), Stopped> {
-        self.comparisons_due.fetch_add(1, Ordering::AcqRel);
+        self.comparisons_due.request();
         let records = self.read(|journal| journal.records()).await?;
         self.progress.is_behind = true;
         self.publish_all(records, last).await
@@ -199,7 +230,7 @@ impl Publisher {
 
     async fn store_cursor(&self) -> Result<(), Stopped> {
         let Progress { published, seen, .. } = self.progress;
-        let seen = seen.filter(|_| self.comparisons_due.load(Ordering::Acquire) == 0);
+        let seen = seen.filter(|_| !self.comparisons_due.any());
         let cursor = seen.and_then(|seen| serde_json::to_vec(&Cursor { published, seen }).ok());
         self.daemon.control(Control::BankCursor { cursor }).await
     }
@@ -317,5 +348,53 @@ fn log_rejected(outcomes: &[Published]) {
     let refused = outcomes.iter().filter(refused).count();
     if refused > 0 {
         tracing::error!(refused, "the node refused records that this bank signed");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::conformance::fixtures::{NOW, Person, founding, network};
+    use crate::conformance::gateway::TestGateway;
+    use crate::storage::journal::embedded::Embedded;
+    use hundi_journal::input::Input;
+
+    #[test]
+    fn cursor_is_refused_if_damaged_of_another_journal_or_followed_by_a_recovery() {
+        let [(_dir, mut gateway), (_other_dir, other)] = [1, 2].map(|number| {
+            let dir = tempfile::tempdir().unwrap();
+            let journal = Embedded::open(dir.path(), network().id()).unwrap();
+            let mut gateway = TestGateway::load(Arc::new(journal)).unwrap();
+            gateway.decide([1; 32], &founding()).unwrap();
+            gateway.decide([1; 32], &Person::new(number).joining()).unwrap();
+            (dir, gateway)
+        });
+        let published = gateway.bank.events();
+        let seen = Mark::read(&*gateway.journal, published).unwrap().unwrap();
+        let stored = serde_json::to_vec(&Cursor { published, seen }).unwrap();
+        let is_valid = |stored: &[u8], gateway: &TestGateway| {
+            Cursor::check(Some(stored), &*gateway.journal).unwrap().is_some()
+        };
+        gateway.decide([1; 32], &Person::new(3).joining()).unwrap();
+        assert!(is_valid(&stored, &gateway));
+        assert!((0..stored.len()).all(|end| !is_valid(&stored[..end], &gateway)));
+        assert!(other.bank.events() == published && !is_valid(&stored, &other));
+
+        gateway.decide([1; 32], &[Input::Restored { since: NOW.into() }, Input::Resume]).unwrap();
+        gateway.decide([1; 32], &Person::new(4).joining()).unwrap();
+        assert!(!is_valid(&stored, &gateway));
+    }
+
+    #[tokio::test]
+    async fn comparison_stays_due_if_it_fails_or_is_requested_during_another() {
+        let due = DueComparisons::at(&Start::Full { records: Vec::new(), last: None });
+        assert_eq!(due.serve(async |is_full| Err(is_full)).await, Err(true));
+        let interrupted = due.serve(async |is_full| {
+            due.request();
+            is_full.then_some(()).ok_or(())
+        });
+        assert_eq!((interrupted.await, due.any()), (Ok(()), true));
+        assert_eq!(due.serve(async |is_full| is_full.then_some(()).ok_or(())).await, Ok(()));
+        assert!(!due.any());
     }
 }

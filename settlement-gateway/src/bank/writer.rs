@@ -291,6 +291,16 @@ mod tests {
     }
 
     #[test]
+    fn other_gateways_records_are_published_before_the_later_ones_of_this_gateway() {
+        let mut disk = start();
+        let (own, _) = batch(2);
+        assert!(disk.writer.write(Batch { remote_records: vec![vec![1]], ..own }).is_ok());
+        assert_eq!(disk.begun.recv().unwrap(), [[2]]);
+        disk.end.send(Ok(())).unwrap();
+        assert_eq!(disk.published.blocking_recv().unwrap(), [[1], [2]]);
+    }
+
+    #[test]
     fn an_answer_waits_for_what_it_may_rest_on() {
         let mut disk = start();
         let (tell, reply_receiver) = blocking::channel();

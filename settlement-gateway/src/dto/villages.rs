@@ -75,7 +75,7 @@ pub(crate) struct Villages {
     pub(crate) next: Option<String>,
 }
 
-/// What the bank knows about a village's phones.
+/// Totals over a village's phones.
 #[derive(Debug, Default, Serialize, ToSchema)]
 pub(crate) struct VillageSummary {
     pub(crate) name: String,

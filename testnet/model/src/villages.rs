@@ -1,4 +1,4 @@
-//! What crosses a village's boundary, and on what its nodes agree.
+//! Replication across a village's boundary, and convergence within it.
 //!
 //! A traveller pays a shop in another village. The shop has no spending grant, and signs a refund
 //! under its enrolment. Its neighbour and a stranger from a third village only carry. Any two meet at
@@ -94,7 +94,7 @@ pub struct World {
     has_met_party: bool,
 }
 
-/// What may happen. Numbers are nodes, unless named otherwise.
+/// One step of the model. Numbers are nodes, unless named otherwise.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Action {

@@ -118,7 +118,37 @@ impl SidecarWriter {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::conformance::fixtures::{Person, founding, network};
+    use crate::conformance::gateway::TestGateway;
+    use crate::storage::journal::embedded::Embedded;
     use hundi_ledger::limits::ITEM_BYTES_MAX;
+    use std::sync::Arc;
+
+    #[test]
+    fn records_are_read_if_the_mark_is_damaged_or_ahead_of_the_journal() {
+        let dir = tempfile::tempdir().unwrap();
+        let [mut current, restored] = ["current", "restored"].map(|name| {
+            let journal = Embedded::open(&dir.path().join(name), network().id()).unwrap();
+            let mut gateway = TestGateway::load(Arc::new(journal)).unwrap();
+            gateway.decide([1; 32], &founding()).unwrap();
+            gateway
+        });
+        current.decide([1; 32], &Person::new(1).joining()).unwrap();
+        let (file, version) = (dir.path().join("operations.log"), (current.bank.events(), 0));
+        SidecarWriter::default().write_if_due(&file, &*current.journal, version, true).unwrap();
+        let count =
+            |gateway: &TestGateway| read_unless_known(&file, &*gateway.journal).unwrap().len();
+        let all = current.published.len();
+        assert_eq!((count(&current), count(&restored)), (0, all));
+
+        let mark = fs::read(mark_path(&file)).unwrap();
+        for damaged in [&mark[..mark.len() / 2], b"", b"null", &[0xff; 64]] {
+            fs::write(mark_path(&file), damaged).unwrap();
+            assert_eq!(count(&current), all);
+        }
+        fs::remove_file(mark_path(&file)).unwrap();
+        assert_eq!(count(&current), all);
+    }
 
     #[test]
     fn records_beyond_one_file_are_read_back_and_surplus_volumes_removed() {

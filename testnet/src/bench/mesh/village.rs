@@ -1,5 +1,5 @@
-//! What a village costs one of its phones after two weeks. A real bank decides scripted payments.
-//! Their records reach the phone from a neighbour, in real sessions.
+//! A phone's storage and radio traffic after two weeks in a village. A real bank decides scripted
+//! payments. Their records reach the phone from a neighbour, in real sessions.
 
 mod node;
 

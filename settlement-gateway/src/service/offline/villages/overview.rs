@@ -41,7 +41,7 @@ pub(super) struct VillageQuery {
     after: Option<String>,
 }
 
-/// What the books know about one phone.
+/// One phone's state in the books.
 struct Phone {
     key: PublicKey,
     account: CustomerId,
