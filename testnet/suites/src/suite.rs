@@ -69,7 +69,7 @@ pub(crate) static CHECKS: &[Check] = &[
     check("seeds", "seeds", &[], r#""$PROGRAMS/hundi-testnet" sim --seed-of "$COMMIT" --runs 60 --jobs "$(nproc)" --json"#),
     check("failover", "failover", &["patroni", "namespaces"], r#""$PROGRAMS/hundi-testnet" cluster --drill"#),
     check("bluetooth", "bluetooth", &["guest"], r#"bash testnet/ble/guest.sh foreign-test &&
-        "$PROGRAMS/hundi-testnet" ble --json --payments 2 pay-gatt pay-l2cap refusal strangers-sync foreign-gatt bank-settles"#),
+        "$PROGRAMS/hundi-testnet" ble --json --payments 2 pay-gatt pay-l2cap refusal strangers-sync traveller foreign-gatt bank-settles"#),
     check("android", "android", &["jvm", "chromium", "page"], "cargo build --workspace --lib && python3 -B testnet/android/run.py test"),
     check("android", "android-bluez", &["jvm", "guest", "page"], "cargo build --workspace --lib && python3 -B testnet/android/run.py bluez"),
     check("apk", "apk-arm64", &["android"], r#"bash node/android/tools/check.sh &&

@@ -36,6 +36,7 @@ const PAIR: &[(&str, Play)] = &[
     ("pay-gatt", air::pay_discoverable),
     ("refusal", refusal),
     ("strangers-sync", strangers),
+    ("traveller", traveller),
     ("double-spend", cheat::double_spend),
     ("payee-vanishes-first", |guest| cut::vanish(guest, cut::When::First)),
     ("payee-vanishes-middle", |guest| cut::vanish(guest, cut::When::Middle)),
@@ -108,6 +109,22 @@ fn strangers(guest: &mut Guest) -> Result<Seen> {
     one.stop()?;
     other.stop()?;
     Ok(format!("the same {entries} entries after {} ms", took.as_millis()).into())
+}
+
+/// A traveller pays a shop of another village and leaves. The shop's neighbour gets the payment.
+fn traveller(guest: &mut Guest) -> Result<Seen> {
+    let shop = guest.start("ravi", "hci0", &["--village", "Rampur"])?;
+    let traveller = guest.start("mira", "hci1", &["--village", "Sitapur"])?;
+    guest.accepted.push(traveller.pay_received(&shop.request("2.00")?)?.id);
+    traveller.stop()?;
+    let neighbour = guest.start("sita", "hci1", &["--village", "Rampur"])?;
+    let start = std::time::Instant::now();
+    let entries = |node: &Node| Ok::<_, anyhow::Error>(node.status()?["entries"].clone());
+    shop.until("its neighbour has its entries", || Ok(entries(&neighbour)? == entries(&shop)?))?;
+    let (entries, ms) = (entries(&neighbour)?, start.elapsed().as_millis());
+    shop.stop()?;
+    neighbour.stop()?;
+    Ok(format!("the neighbour has the same {entries} entries after {ms} ms").into())
 }
 
 /// With so many channels of BlueZ's attribute protocol: with several, notifications overtake each
