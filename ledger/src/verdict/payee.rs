@@ -84,8 +84,8 @@ pub enum DeferReason {
     NotYetInForce = 3,
     /// The grant has expired, by this clock.
     #[error(
-        "the payer's grant had expired according to the payee's clock. The bank will decide \
-         this payment: do not pay again"
+        "the payer's offline limit had expired, or the payee's clock is wrong. The bank will \
+         decide this payment: do not pay again"
     )]
     Expired = 4,
     /// Too many unsettled entries stand before it, or the bank has not seen a payment that is held.
