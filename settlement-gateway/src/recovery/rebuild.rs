@@ -591,8 +591,11 @@ pub fn from_journal(
         failed.is_none()
     })?;
     failed.map_or(Ok(()), Err)?;
-    unit.records = source.records()?;
     target.append(known, &unit, None)?;
+    // One transaction with all of a large bank's records would exceed a database's time limit.
+    for page in source.records()?.chunks(UNIT_EVENTS_MAX) {
+        target.append(events, &Unit { records: page.to_vec(), ..Unit::default() }, None)?;
+    }
     target.journal.restore_standings(&source.standings(None)?)?;
     target.db.name(&source.accounts()?)?;
     let held = from.with_file_name(DB_FILE_NAME);

@@ -28,6 +28,7 @@ use hundi_node::home::Home;
 use hundi_testnet::town::disk::Disk;
 use hundi_testnet::town::postgres::Server;
 use hundi_transports::conformance::PATIENCE;
+use std::collections::BTreeSet;
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
@@ -363,11 +364,12 @@ fn books_are_rebuilt_in_the_database_as_in_a_directory() {
     let kept: Box<dyn JournalStore> =
         Box::new(Embedded::open(&home.dir().join("journal"), id).unwrap());
     kept.change_standing(&device, |held| held.limit = Amount::new(900).unwrap()).unwrap();
-    let set = limits(&*kept);
+    let (set, records) = (limits(&*kept), BTreeSet::from_iter(kept.records().unwrap()));
     drop(kept);
     let copied = from_journal(home, &there, home.dir(), Run::Real).unwrap();
     let database = Postgres::open(&address(lost.server.dir()), options(), id).unwrap();
     assert_eq!((limits(&database), set.len()), (set, 1));
+    assert!(!records.is_empty() && BTreeSet::from_iter(database.records().unwrap()) == records);
     assert_eq!(unmigrated_journal(home, &there).unwrap(), None);
     assert_eq!((copied.events, copied.head), (rebuilt.events, rebuilt.head));
     let again = from_records(home, &there, Vec::new(), accounts, Run::Real).unwrap();
