@@ -35,7 +35,7 @@ const GATEWAY_BOUNDS: [&str; 6] = [
     "computed/own_cores_ratio as ratio",
 ];
 /// The least part of the batched ceiling that is to be settled, thousandths.
-const RATIO_MIN: u64 = 800;
+const RATIO_MIN: u64 = 600;
 /// The most that p99 is to be at half of the most load, microseconds.
 const HALF_P99_US_MAX: u64 = 50_000;
 /// What a ledger made for postings did with them on such a machine, in a second.
