@@ -187,6 +187,10 @@ pub(crate) fn open_database(
 ) -> Result<Sqlite, BackupError> {
     let copy = dir.join("people.part");
     let opened = open(path, &copy, of);
+    // SQLite does not delete these when it closes an unlinked database. They may not exist.
+    for sidecar in ["part-wal", "part-shm"] {
+        drop(fs::remove_file(copy.with_extension(sidecar)));
+    }
     fs::remove_file(&copy)?;
     Ok(opened?.0)
 }

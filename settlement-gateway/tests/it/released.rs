@@ -142,6 +142,7 @@ async fn frozen_holds_pay_once_their_terms_are_restored() {
     gateway.stop().await;
     let report = json(&dir, &["rebuild", "--register", backup.to_str().unwrap()]);
     assert_eq!([&report["frozen_holds"], &report["unnamed_accounts"]], [&json!([]); 2]);
+    assert!(["people.part-wal", "people.part-shm"].iter().all(|it| !dir.join(it).exists()));
     every_hold_pays(&format_1(), &dir).await;
 }
 
