@@ -5,6 +5,7 @@ export LC_ALL=C.UTF-8
 # Only keytool and apksigner receive the passwords, not Cargo's build scripts.
 export -n HUNDI_KEYSTORE_PASSWORD HUNDI_KEY_PASSWORD
 
+# For up to two ABIs. A third, which only emulators need, adds half as much again.
 APK_BYTES_MAX=15000000
 VERSION_CODE_MAX=2100000000
 
@@ -36,7 +37,7 @@ Usage: bash node/android/build.sh --bank-url URL --keystore FILE [OPTIONS]
   --name TEXT       The name under the icon [default: hundi]
   --app-id ID       One for each bank [default: org.hundi.wallet]
   --version-code N  Must never decrease [default: 1002003 for hundi 1.2.3]
-  --abi LIST        arm64, armv7 or both [default: arm64,armv7]
+  --abi LIST        Any of arm64,armv7,x86_64 [default: arm64,armv7]
   --out DIR         For hundi.apk and assetlinks.json [default: target/apk]
   --profile NAME    Cargo profile of the native library [default: android]
   -h, --help        Print this help
@@ -81,7 +82,7 @@ parse_arguments() {
 
 # Sets abis, keystore, origin and out.
 validate_options() {
-    local code=${option[version-code]} profile=${option[profile]} abi='(arm64|arm64-v8a|armv7|armeabi-v7a)'
+    local code=${option[version-code]} profile=${option[profile]} abi='(arm64|arm64-v8a|armv7|armeabi-v7a|x86_64)'
     [ -n "${option[bank-url]}" ] || fail "--bank-url is required, such as https://pay.example.org. See --help"
     keystore=${option[keystore]}
     if [ -n "$debug_key" ]; then
@@ -92,10 +93,12 @@ validate_options() {
     fi
     [[ $code =~ ^[1-9][0-9]{0,9}$ && $code -le $VERSION_CODE_MAX ]] ||
         fail "--version-code must be a whole number from 1 to $VERSION_CODE_MAX, not '$code'"
-    [[ ${option[abi]} =~ ^$abi(,$abi)?$ ]] || fail "--abi must be arm64, armv7 or arm64,armv7, not '${option[abi]}'"
+    [[ ${option[abi]} =~ ^$abi(,$abi)*$ ]] ||
+        fail "--abi takes arm64, armv7 and x86_64, separated by commas, not '${option[abi]}'"
     abis=()
     [[ ${option[abi]} != *arm64* ]] || abis+=(arm64-v8a)
     [[ ${option[abi]} != *v7* ]] || abis+=(armeabi-v7a)
+    [[ ${option[abi]} != *x86_64* ]] || abis+=(x86_64)
     command -v python3 >/dev/null || bash "$here/tools/install.sh" --no-rust "$tools"
     origin=$(python3 "$here/tools/manifest.py" validate "${option[bank-url]}" "${option[name]}" "${option[app-id]}")
     grep -qxF "[profile.$profile]" "$root/Cargo.toml" ||
@@ -182,11 +185,12 @@ END
 }
 
 check_size() {
-    local bytes
+    local bytes max=$APK_BYTES_MAX
+    [ ${#abis[@]} -le 2 ] || max=$((max * ${#abis[@]} / 2))
     bytes=$(stat -c %s "$work/hundi.apk")
-    awk -v bytes="$bytes" -v max=$APK_BYTES_MAX \
-        'BEGIN { printf "Size: %d bytes, %.2f of the %d MB limit\n", bytes, bytes / max, max / 1e6 }'
-    [[ $bytes -le $APK_BYTES_MAX || ${option[profile]} != android ]] ||
+    awk -v bytes="$bytes" -v max=$max \
+        'BEGIN { printf "Size: %d bytes, %.2f of the %g MB limit\n", bytes, bytes / max, max / 1e6 }'
+    [[ $bytes -le $max || ${option[profile]} != android ]] ||
         fail "the APK exceeds the limit and was not written. Reduce the library, or build for one --abi"
 }
 
@@ -222,7 +226,11 @@ bash "$here/tools/app.sh" "$tools" "$work" "$origin" "${option[name]}" "${option
     "${option[version-code]}" "$version"
 # A key that cannot sign fails here, before the long build.
 sign
-bash "$here/tools/install.sh" "$tools"
+if [[ ${abis[*]} == *x86_64* ]]; then
+    bash "$here/tools/install.sh" --x86_64 "$tools"
+else
+    bash "$here/tools/install.sh" "$tools"
+fi
 build_libraries 9>&-
 echo "Building groups.wasm"
 bash "$here/tools/groups.sh" "$work/assets" 9>&-

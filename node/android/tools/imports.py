@@ -26,7 +26,7 @@ PAGE_BYTES = 16384
 LIST = Path(__file__).with_name("imports.txt")
 HEADER = f"# Imported symbols that API {API} provides, by architecture. Written by imports.py update.\n"
 SYSTEM_LIBRARIES = ("libc", "libm", "libdl", "liblog", "libandroid")
-MACHINES = {"AArch64": "arm64", "ARM": "arm"}
+MACHINES = {"AArch64": "arm64", "ARM": "arm", "Advanced Micro Devices X86-64": "x86_64"}
 ARCHITECTURES = {"arm", "arm64", "x86", "x86_64", "mips", "mips64", "riscv64"}
 CODENAMES = {"L": 21, "M": 23, "N": 24, "O": 26, "P": 28, "Q": 29}
 PRIVATE_TAGS = {"apex", "llndk", "vndk", "systemapi", "platform-only", "future"}
@@ -39,7 +39,7 @@ class Library:
 
     def __init__(self, path: Path) -> None:
         self.headers = subprocess.check_output(["llvm-readelf", "-hldW", path], text=True)
-        self.arch = MACHINES[re.findall(r"Machine: +(\w+)", self.headers)[0]]
+        self.arch = MACHINES[re.findall(r"Machine: +(.+)", self.headers)[0]]
         symbols = subprocess.check_output(["llvm-nm", "-D", path], text=True)
         # Weak imports ("w") may be absent: their callers test them for null.
         self.imports: set[str] = set(re.findall(r" U ([^@\s]+)", symbols))

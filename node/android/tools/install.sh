@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# install.sh [--no-rust] [DIR]: obtains the Android build tools from Debian. Does nothing if they are present.
+# install.sh [--no-rust | --x86_64] [DIR]: obtains the Android build tools from Debian, unless they are present.
 # DIR (default $TOOLS/android, or target/tools/android) receives android.jar, dx.jar and framework-res.apk.
-# Debian packages are installed only as root. --no-rust skips Rust's targets.
+# Debian packages are installed only as root. --no-rust skips Rust's targets; --x86_64 adds the one for emulators.
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -73,11 +73,17 @@ END
 }
 
 needs_rust=yes
-if [ "${1:-}" = --no-rust ]; then
+case ${1:-} in
+--no-rust)
     needs_rust=
     shift
-fi
-[[ $# -le 1 && ${1:-} != -* ]] || fail "usage: install.sh [--no-rust] [DIR]"
+    ;;
+--x86_64)
+    RUST_TARGETS+=(x86_64-linux-android)
+    shift
+    ;;
+esac
+[[ $# -le 1 && ${1:-} != -* ]] || fail "usage: install.sh [--no-rust | --x86_64] [DIR]"
 dir=$(realpath -m "${1:-${TOOLS:-${CARGO_TARGET_DIR:-$here/../../../target}/tools}/android}")
 
 install_packages

@@ -24,6 +24,7 @@ arm64-v8a)
     link+=(--fix-cortex-a53-843419)
     ;;
 armeabi-v7a) target=armv7-linux-androideabi ;;
+x86_64) target=x86_64-linux-android ;;
 *)
     echo "error: unknown ABI '$abi'" >&2
     exit 2

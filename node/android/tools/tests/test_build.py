@@ -41,12 +41,19 @@ class BuildTest(unittest.TestCase):
             ("--name=a\nb", "one line"),
             ("--app-id=my-bank", "org.example.pay"),
             ("--version-code=2100000001", "whole number"),
-            ("--abi=x86", "arm64, armv7"),
+            ("--abi=x86", "arm64, armv7 and x86_64"),
+            ("--abi=x86_64,", "separated by commas"),
             ("--profile=fast", "no profile"),
             (f"--out={SCRIPT}", "cannot write"),
         ]:
             with self.subTest(option):
                 self.assert_refused(message, BANK, "--debug-key", option)
+
+    def test_every_spelling_of_the_abis_is_accepted(self) -> None:
+        for abis in "x86_64", "arm64-v8a,armeabi-v7a", "x86_64,armv7,arm64":
+            with self.subTest(abis):
+                # The profile is checked after the ABIs.
+                self.assert_refused("no profile", BANK, "--debug-key", f"--abi={abis}", "--profile=fast")
 
     def test_bad_keys(self) -> None:
         arguments = BANK, "--keystore", "bank key.p12"

@@ -29,7 +29,7 @@ LIBC_PRIVATE {
     internal;
 } LIBC;
 """
-ARM64, ARM = "aarch64-linux-android29", "armv7-linux-androideabi29"
+ARM64, ARM, X86_64 = "aarch64-linux-android29", "armv7-linux-androideabi29", "x86_64-linux-android29"
 
 
 class ImportsTest(unittest.TestCase):
@@ -65,11 +65,11 @@ class ImportsTest(unittest.TestCase):
         self.assertIn(message, result.stderr)
 
     def test_known_and_weak_imports_pass(self) -> None:
-        for target in ARM64, ARM:
+        for target in ARM64, ARM, X86_64:
             self.assertEqual(imports.check(self.link("malloc", target=target), self.java), [])
 
     def test_unknown_and_too_new_imports_fail(self) -> None:
-        for target in ARM64, ARM:
+        for target in ARM64, ARM, X86_64:
             for symbol in "no_such_function", "memfd_create":
                 self.assert_refused(self.link(symbol, target=target), f"API 29: {symbol};")
 
@@ -90,6 +90,7 @@ class ImportsTest(unittest.TestCase):
     def test_maps_yield_only_public_symbols_of_api_29(self) -> None:
         self.assertEqual(imports.parse_map(MAP, "arm64"), {"malloc", "just_in_time", "late_on_arm"})
         self.assertEqual(imports.parse_map(MAP, "arm"), {"malloc", "just_in_time", "only_arm"})
+        self.assertEqual(imports.parse_map(MAP, "x86_64"), {"malloc", "just_in_time", "late_on_arm"})
 
     def test_update_lists_only_verified_symbols(self) -> None:
         for name in imports.SYSTEM_LIBRARIES:
@@ -99,4 +100,4 @@ class ImportsTest(unittest.TestCase):
         for symbol, problems in ("malloc", 0), ("too_new", 1), ("no_such_function", 1):
             library = imports.Library(self.link(symbol))
             self.assertEqual(len(imports.update(path, self.dir, [library])), problems)
-            self.assertEqual(imports.read_list(path), {"arm64": {"malloc"}, "arm": {"only_arm"}})
+            self.assertEqual(imports.read_list(path), {"arm64": {"malloc"}, "arm": {"only_arm"}, "x86_64": set()})
