@@ -60,8 +60,10 @@ function Crashes() {
     { name: say("crashes"), kind: "sum", show: (it) => number(it.crashes) },
     { name: say("crash-places"), kind: "wide", show: worst },
   ];
+  const android = useData(at(["crashes", "android"]), EVERY_MS).data;
+  const rows = (pages) => Object.entries({ ...pages, android }).filter(([, it]) => it?.visits || it?.crashes).map(([id, it]) => ({ ...it, id }));
   return html`<section class="card"><h2>${say("crashes-title")}</h2><p class="soft">${say("about-crashes")}</p>
-    ${given(useData(at(["crashes"]), EVERY_MS), ({ pages }) => html`<${Table} label=${say("crashes-title")} rows=${Object.entries(pages).map(([id, it]) => ({ ...it, id }))} columns=${columns} empty=${say("no-visits")} plain />`)}</section>`;
+    ${given(useData(at(["crashes"]), EVERY_MS), ({ pages }) => html`<${Table} label=${say("crashes-title")} rows=${rows(pages)} columns=${columns} empty=${say("no-visits")} plain />`)}</section>`;
 }
 
 export function Figures({ place }) {

@@ -1,4 +1,4 @@
-//! Crash reports and statistics for the web apps.
+//! Crash reports and statistics for the web apps and the Android app.
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -27,6 +27,19 @@ pub struct Report {
     /// The number of times that the web app was opened since its last report.
     pub visits: u8,
     /// The source location of each crash, one per affected visit, such as `home.js:12`.
+    pub crashes: Vec<String>,
+}
+
+/// The Android app's crash report. It contains no names, amounts or error messages.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = AndroidCrashReport)]
+#[non_exhaustive]
+pub struct AndroidReport {
+    /// The number of times that the wallet was opened since its last report.
+    pub visits: u8,
+    /// Each failure: a source location such as `Node.java:12`, or a kind and the phone's maker,
+    /// such as `stopped/xiaomi`.
     pub crashes: Vec<String>,
 }
 

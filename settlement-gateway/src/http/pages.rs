@@ -1,7 +1,7 @@
 //! Web apps embedded in the binary: the back office, the customer portal and the checkout.
 
 use super::passkeys::ListenerState;
-use crate::dto::crashes::Report;
+use crate::dto::crashes::{AndroidReport, Report};
 use crate::service::error::Problem;
 use crate::service::input::Body;
 use axum::extract::{Path, State};
@@ -40,6 +40,15 @@ pub(crate) async fn report<D: ListenerState>(
     Body(report): Body<Report>,
 ) -> Json<Done> {
     listener.app().state.crashes.record(report);
+    Json(Done {})
+}
+
+/// Counts the openings and failures that the Android app reports.
+pub(crate) async fn report_android<D: ListenerState>(
+    State(listener): State<Arc<D>>,
+    Body(report): Body<AndroidReport>,
+) -> Json<Done> {
+    listener.app().state.crashes.record_android(report);
     Json(Done {})
 }
 

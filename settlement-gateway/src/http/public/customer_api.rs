@@ -51,10 +51,11 @@ pub(super) fn router(public: &Arc<PublicListener>) -> Router<Arc<PublicListener>
         )
         .post("/v1/passwords", "Set a password with a one-time link", logins::set_password)
         .tag("System")
+        .post("/v1/crashes/reports", "Report a page load or crash", pages::report::<PublicListener>)
         .post(
-            "/v1/crashes/reports",
-            "Report a page load or crash",
-            pages::report::<PublicListener>,
+            "/v1/crashes/android/reports",
+            "Report failures of the Android app",
+            pages::report_android::<PublicListener>,
         );
     let guarded = dispatch::customer_routes(&public.app)
         .tag("Authentication")

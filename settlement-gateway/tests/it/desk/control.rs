@@ -145,6 +145,13 @@ async fn who_asked_gets_the_paper_passwords_change_and_crashes_are_counted() {
         let counted =
             json!({ "visits": 8, "crashes": 4, "places": { "home.js:12": 2, "unknown": 2 } });
         until(bank, "/v1/crashes", |it| it["pages"]["wallet"] == counted);
+
+        let crashes = ["L2capChannel.java:7", "sync/hear.rs:9", "stopped/vivo", "paid/asha", "Asha"];
+        people.ok("/v1/crashes/android/reports", &json!({ "visits": 9, "crashes": crashes }));
+        let places =
+            json!({ "L2capChannel.java:7": 1, "sync/hear.rs:9": 1, "stopped/vivo": 1, "unknown": 2 });
+        let counted = json!({ "visits": 9, "crashes": 5, "places": places });
+        until(bank, "/v1/crashes/android", |it| *it == counted);
     });
     asked.await;
     gateway.stop().await;
