@@ -98,6 +98,13 @@ impl BankLink {
         self.daemon.uplinks.has_bank()
     }
 
+    /// Whether an attempt to connect to the bank has begun, and has neither succeeded nor failed.
+    pub fn is_connecting(&self) -> bool {
+        let is_active =
+            |(remote, uplink): &(Remote, Uplink)| *remote == Remote::Bank && uplink.is_active();
+        !self.is_online() && self.uplinks().iter().any(is_active)
+    }
+
     /// Whether the link to the bank is closed to save mobile data.
     pub fn is_resting(&self) -> bool {
         self.uplinks().iter().any(|(_, uplink)| uplink.is_resting())
@@ -111,6 +118,11 @@ impl BankLink {
     /// Whether the link to the bank closes when it is idle.
     pub fn saves_data(&self) -> bool {
         !self.connectivity.state().holds()
+    }
+
+    /// Whether the owner has chosen promptness over mobile data and battery.
+    pub fn stays_connected(&self) -> bool {
+        self.connectivity.state().plan.stay_connected
     }
 
     /// Takes the platform's word on whether the network is metered and the wallet is on the screen.

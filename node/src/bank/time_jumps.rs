@@ -1,6 +1,7 @@
 //! Detects sleep and changes of the system clock, neither of which tokio's timers notice.
 
-use rustix::time::{ClockId, clock_gettime};
+use nix::sys::time::TimeValLike;
+use nix::time::ClockId;
 use serde::{Deserialize, Serialize};
 
 /// After this much sleep a keep-alive is overdue, and the peer has probably closed the link.
@@ -21,10 +22,14 @@ pub(super) enum Jump {
     ClockSet,
 }
 
+fn seconds(clock: ClockId) -> i64 {
+    clock.now().map_or(0, |time| time.num_seconds())
+}
+
 impl Reading {
     pub(super) fn now() -> Self {
-        let clocks = [ClockId::Monotonic, ClockId::Boottime, ClockId::Realtime];
-        let [awake, uptime, wall] = clocks.map(|clock| clock_gettime(clock).tv_sec);
+        let clocks = [ClockId::CLOCK_MONOTONIC, ClockId::CLOCK_BOOTTIME, ClockId::CLOCK_REALTIME];
+        let [awake, uptime, wall] = clocks.map(seconds);
         Self { slept_s: uptime - awake, booted_at_s: wall - uptime }
     }
 
@@ -53,7 +58,7 @@ impl Setting {
         Self {
             boot_id: std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok(),
             booted_at_s: Reading::now().booted_at_s,
-            wall_s: clock_gettime(ClockId::Realtime).tv_sec,
+            wall_s: seconds(ClockId::CLOCK_REALTIME),
         }
     }
 

@@ -29,6 +29,8 @@ struct Rest {
     is_resting: AtomicBool,
     /// The rest is over, and the first connection since has not ended or failed.
     is_waking: AtomicBool,
+    /// A connection is being made, or is up.
+    is_active: AtomicBool,
 }
 
 impl Uplink {
@@ -50,6 +52,10 @@ impl Uplink {
 
     pub(super) fn is_waking(&self) -> bool {
         self.rest.is_waking.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn is_active(&self) -> bool {
+        self.rest.is_active.load(Ordering::Relaxed)
     }
 
     /// Abandons the current connection or backoff, and connects at once if the link is needed.
@@ -81,6 +87,7 @@ async fn run(
             }
         }
         rest.is_waking.store(rest.is_resting.swap(false, Ordering::Relaxed), Ordering::Relaxed);
+        rest.is_active.store(true, Ordering::Relaxed);
         // A copy, so that the signal also ends the backoff below.
         let mut interrupt = signal.clone();
         let open = async {
@@ -106,6 +113,7 @@ async fn run(
                     daemon.run_uplink(Box::pin(socket.take_until(end)), remote.clone()).await;
                     if schedule.as_ref().is_some_and(Schedule::is_resting) {
                         rest.is_resting.store(true, Ordering::Relaxed);
+                        rest.is_active.store(false, Ordering::Relaxed);
                         retry = RETRY_MIN;
                         continue;
                     }
@@ -121,6 +129,7 @@ async fn run(
             },
         }
         rest.is_waking.store(false, Ordering::Relaxed);
+        rest.is_active.store(false, Ordering::Relaxed);
         retry = match timeout(retry, signal.changed()).await {
             Ok(Ok(())) => RETRY_MIN,
             Ok(Err(_dropped)) => return,

@@ -3,7 +3,7 @@
 //! Messages go directly to their link's send queue. All other calls are commands to the owner task.
 
 use std::collections::HashMap;
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
 use std::sync::{Arc, RwLock};
 
 use hundi_transports::limits::MESSAGE_BYTES_MAX;
@@ -15,6 +15,10 @@ use crate::counters::Counters;
 use crate::event::{Acceptance, DialError, Event, MessageId, PublishError, SetReachError};
 use crate::limits::{GOSSIP_BYTES_MAX, REACH_MAX};
 use crate::listed::Listed;
+
+/// A DNS header with one question, then the question: PTR records of libp2p's service.
+const MDNS_QUERY: &[u8] = b"\0\0\0\0\0\x01\0\0\0\0\0\0\x04_p2p\x04_udp\x05local\0\0\x0c\0\x01";
+const MDNS_GROUP: (Ipv4Addr, u16) = (Ipv4Addr::new(224, 0, 0, 251), 5353);
 
 /// What the owner task is asked to do.
 #[derive(Debug)]
@@ -53,6 +57,7 @@ pub(crate) struct Shared {
     pub(crate) windows: Windows,
     pub(crate) listed: Listed,
     pub(crate) counters: Counters,
+    pub(crate) has_mdns: bool,
 }
 
 /// Asks the libp2p side to do things. Cheap to clone; the transport stops when [`Handle::stop`] is
@@ -67,6 +72,17 @@ pub struct Handle {
 impl Handle {
     pub(crate) fn new(commands: mpsc::Sender<Command>, shared: Shared, peer: String) -> Self {
         Handle { commands, shared, peer }
+    }
+
+    /// Sends one mDNS query now, if mDNS is on. A device that mostly sleeps needs this, because
+    /// libp2p's own interval counts only time awake. This node and its neighbours all answer.
+    pub fn query_neighbours(&self) {
+        let send = || UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?.send_to(MDNS_QUERY, MDNS_GROUP);
+        if self.shared.has_mdns
+            && let Err(error) = send()
+        {
+            tracing::debug!(%error, "cannot send an mDNS query");
+        }
     }
 
     /// This node's libp2p peer id, fresh at every start; for logs only.

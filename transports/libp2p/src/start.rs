@@ -29,7 +29,7 @@ pub async fn start(config: Config) -> Result<(Handle, Events), StartError> {
     }
     config.listen.iter().try_for_each(|address| is_free(*address))?;
     let key = Keypair::generate_ed25519();
-    let shared = Shared::default();
+    let shared = Shared { has_mdns: config.mdns, ..Shared::default() };
     let behaviour = Behaviour::new(&key, &config, shared.counters.clone())?;
     let mut swarm = SwarmBuilder::with_existing_identity(key)
         .with_tokio()

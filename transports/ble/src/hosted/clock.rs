@@ -1,14 +1,16 @@
 //! A monotonic clock that, unlike `Instant`, keeps counting while a phone is in deep sleep.
 
-use rustix::time::{ClockId, clock_gettime};
+use std::time::Duration;
+
+use nix::time::ClockId;
 
 #[cfg(any(target_os = "linux", target_os = "android"))]
-const CLOCK: ClockId = ClockId::Boottime;
+const CLOCK: ClockId = ClockId::CLOCK_BOOTTIME;
 #[cfg(not(any(target_os = "linux", target_os = "android")))]
-const CLOCK: ClockId = ClockId::Monotonic;
+const CLOCK: ClockId = ClockId::CLOCK_MONOTONIC;
 
 /// Milliseconds since boot.
 pub(super) fn now_ms() -> u64 {
-    let time = clock_gettime(CLOCK);
-    time.tv_sec.unsigned_abs() * 1_000 + u64::try_from(time.tv_nsec).unwrap_or(0) / 1_000_000
+    let time = CLOCK.now().map(Duration::from).unwrap_or_default();
+    time.as_secs() * 1_000 + u64::from(time.subsec_millis())
 }

@@ -25,12 +25,17 @@ const REPORTS_PER_TURN: usize = 64;
 /// A limit that the radio never reaches: the [`Scanner`] enforces the system's.
 const SCAN_REQUESTS_MAX: usize = 1_024;
 
+/// How long the peer with the lower id has to connect first. Shorter than a scan, because that peer
+/// may be asleep, and this device sleeps once its scan has ended.
+const THEIR_TURN_MS: u64 = 1_500;
+
 /// A radio that is configured for a host.
 pub(super) fn pump(now_ms: u64, mut config: Config, entropy: [u8; 32]) -> (Pump, Handle, Events) {
     // Android allows one GATT operation at a time, and reports every advertisement.
     config.unsent_max = 1;
     config.scan.restart_ms = None;
     config.scan.starts_max = SCAN_REQUESTS_MAX;
+    config.patience.their_turn_ms = THEIR_TURN_MS;
     Pump::new(now_ms, config, entropy)
 }
 
@@ -42,6 +47,8 @@ pub(super) struct Driver {
     channels: bool,
     adapter: Adapter,
     scan_wanted: bool,
+    /// Whether the wanted scan follows from [`Host::wake`].
+    scan_demanded: bool,
     /// The value that the host serves.
     info: Option<Info>,
 }
@@ -65,6 +72,7 @@ impl Driver {
             channels,
             adapter: Adapter::Unknown,
             scan_wanted: false,
+            scan_demanded: false,
             info: None,
         }
     }
@@ -99,14 +107,31 @@ impl Driver {
             self.feed(now_ms, input);
         }
         if self.take_wake_request() {
-            // First end a scan that the device slept through.
+            // First end a scan that the device slept through, or that was never started.
             self.feed(now_ms, Input::Time);
+            if !self.scanner.is_running() && self.pump.radio.searched_session().is_none() {
+                self.scan_wanted = false;
+                self.pump.input(Input::ScanLost);
+            }
             self.pump.radio.skip_scan_pause();
             self.feed(now_ms, Input::Time);
+            self.scan_demanded = true;
         }
-        let filter = self.pump.radio.searched_session().map_or(Filter::Mesh, Filter::Session);
-        self.scanner.update(now_ms, self.scan_wanted.then_some(filter), &self.host);
+        self.scan_demanded &= self.scan_wanted;
+        let filter = self.filter().filter(|_| self.scan_wanted);
+        self.scanner.update(now_ms, filter, &self.host);
         self.publish_status(now_ms);
+    }
+
+    /// The filter of a scan that starts now; none if it may not.
+    fn filter(&self) -> Option<Filter> {
+        let state = self.host.state();
+        match self.pump.radio.searched_session() {
+            Some(session) => Some(Filter::Session(session)),
+            None if state.scans_on_demand && !self.scan_demanded => None,
+            None if state.forces_filter => Some(Filter::FilteredMesh),
+            None => Some(Filter::Mesh),
+        }
     }
 
     fn take_wake_request(&self) -> bool {
@@ -118,7 +143,8 @@ impl Driver {
 
     fn publish_status(&self, now_ms: u64) {
         let mut state = self.host.state();
-        state.busy = self.scanner.is_running() || self.connections.is_busy();
+        state.busy = self.scan_demanded || self.scanner.is_running() || self.connections.is_busy();
+        state.scan_failures = self.scanner.failures;
         for (address, id) in self.pump.radio.peers() {
             match id {
                 Some(_) => state.nearby.see(now_ms, address, id),
@@ -145,6 +171,7 @@ impl Driver {
                 (self.adapter, self.scan_wanted) = (Adapter::Off(error), false);
                 self.connections.forget();
                 self.scanner.forget();
+                (self.scanner.failures, self.host.state().advertising_failures) = (0, 0);
                 Some(Input::Powered(false))
             }
             Report::Sighted { address, sighting } => self.sighted(now_ms, address, sighting),
@@ -160,6 +187,11 @@ impl Driver {
             Report::Received { connection, bytes } => self.connections.received(connection, bytes),
             Report::Sent(connection) => Some(Input::Sent { connection }),
             Report::Disconnected(connection) => self.connections.disconnected(connection),
+            Report::Advertised { is_on_air } => {
+                let failures = &mut self.host.state().advertising_failures;
+                *failures = if is_on_air { 0 } else { failures.saturating_add(1) };
+                None
+            }
             Report::ScanLost => {
                 self.scanner.lost(now_ms);
                 None

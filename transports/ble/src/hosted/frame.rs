@@ -25,6 +25,7 @@ pub(super) enum Report {
     Sent(ConnectionId),
     Disconnected(ConnectionId),
     ScanLost,
+    Advertised { is_on_air: bool },
 }
 
 /// A new connection.
@@ -66,6 +67,7 @@ impl Report {
             b't' => Report::Sent(connection),
             b'd' => Report::Disconnected(connection),
             b'l' => Report::ScanLost,
+            b'a' => Report::Advertised { is_on_air: number != 0 },
             _ => return None,
         })
     }
@@ -85,7 +87,10 @@ fn off_reason(number: u32) -> AdapterError {
 /// Which advertisements a scan reports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Filter {
+    /// The host may leave out the hardware filter while the screen is on.
     Mesh,
+    /// The same, but always with the filter.
+    FilteredMesh,
     Session([u8; 16]),
     /// Any payee's. Android pauses such a scan while the screen is off.
     Any,
@@ -115,6 +120,7 @@ impl Command {
             }
             Command::StopAdvertising => encode(b'Q', 0, 0, 0, &[]),
             Command::Scan(Filter::Mesh) => encode(b'S', 0, 0, 0, &[]),
+            Command::Scan(Filter::FilteredMesh) => encode(b'S', 0, 0, 2, &[]),
             Command::Scan(Filter::Session(uuid)) => encode(b'S', 0, 0, 1, uuid),
             Command::Scan(Filter::Any) => encode(b'S', 0, 0, 1, &[]),
             Command::StopScan => encode(b'E', 0, 0, 0, &[]),

@@ -20,6 +20,9 @@ const VALUES_MAX: usize = 512;
 /// Queue length at which all connections are closed, so that their reports are no longer needed.
 pub(super) const REPORTS_MAX: usize = 4_096;
 
+/// Failures in a row from which scanning or advertising counts as broken. Fewer are common.
+const FAILURES_MAX: u32 = 3;
+
 /// The application's end of a hosted radio. Clones share the same radio.
 #[derive(Clone, Debug, Default)]
 pub struct Host(Arc<Shared>);
@@ -40,6 +43,11 @@ pub(super) struct State {
     pub(super) nearby: Nearby,
     pub(super) busy: bool,
     pub(super) wake_requested: bool,
+    pub(super) scans_on_demand: bool,
+    pub(super) forces_filter: bool,
+    /// Failures in a row.
+    pub(super) scan_failures: u32,
+    pub(super) advertising_failures: u32,
     /// The last `On` or `Off`.
     power: Option<Report>,
     attached: bool,
@@ -96,6 +104,29 @@ impl Host {
         let mut state = self.state();
         state.wake_requested = state.attached;
         self.0.driver_needed.notify_one();
+    }
+
+    /// While on, the radio scans for the mesh only after [`Host::wake`], so that the device can sleep.
+    /// It still advertises, accepts connections and searches for payees.
+    pub fn set_scans_on_demand(&self, on_demand: bool) {
+        self.state().scans_on_demand = on_demand;
+        self.0.driver_needed.notify_one();
+    }
+
+    /// While on, mesh scans use the hardware filter even with the screen on, to test it.
+    pub fn set_forces_filter(&self, forces: bool) {
+        self.state().forces_filter = forces;
+        self.0.driver_needed.notify_one();
+    }
+
+    /// Whether the last few scans have all failed.
+    pub fn is_scanning_broken(&self) -> bool {
+        self.state().scan_failures >= FAILURES_MAX
+    }
+
+    /// Whether the last few attempts to advertise have all failed.
+    pub fn is_advertising_broken(&self) -> bool {
+        self.state().advertising_failures >= FAILURES_MAX
     }
 
     /// Whether the radio is scanning, connecting or connected.

@@ -85,6 +85,11 @@ impl Pair {
         self.phones[phone].driver.pump.input(input);
     }
 
+    pub(super) fn lose_scan(&mut self, phone: usize) {
+        self.phones[phone].scan = None;
+        self.phones[phone].host.report(&encode(b'l', 0, 0, 0, &[]));
+    }
+
     pub(super) fn run(&mut self, ms: u64) {
         (0..ms / TICK_MS).for_each(|_| self.tick());
     }

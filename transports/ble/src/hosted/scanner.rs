@@ -27,6 +27,8 @@ pub(super) struct Scanner {
     /// When each recent start stops counting.
     expiries_ms: VecDeque<u64>,
     retry_at_ms: Option<u64>,
+    /// Failed scans in a row.
+    pub(super) failures: u32,
 }
 
 impl Scanner {
@@ -34,6 +36,9 @@ impl Scanner {
     pub(super) fn update(&mut self, now_ms: u64, wanted: Option<Filter>, host: &Host) {
         self.expiries_ms.retain(|expiry_ms| now_ms < *expiry_ms);
         self.retry_at_ms.take_if(|at_ms| now_ms >= *at_ms);
+        if self.running.is_some_and(|(_, until_ms)| now_ms + RESTART_MS >= until_ms + RETRY_MS) {
+            self.failures = 0;
+        }
         let current =
             self.running.filter(|(_, until_ms)| now_ms < *until_ms).map(|(filter, _)| filter);
         let target = match (STARTS_MAX - self.expiries_ms.len(), wanted) {
@@ -63,6 +68,7 @@ impl Scanner {
     /// The scan failed or ended by itself.
     pub(super) fn lost(&mut self, now_ms: u64) {
         self.retry_at_ms = Some(now_ms + RETRY_MS);
+        self.failures = self.failures.saturating_add(1);
         self.forget();
     }
 

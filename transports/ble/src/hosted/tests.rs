@@ -249,3 +249,42 @@ proptest! {
         prop_assert!(!phone.host.is_busy());
     }
 }
+
+#[test]
+fn on_demand_radio_scans_once_per_wake_and_still_syncs_with_a_sleeping_peer() {
+    for seed in 0..8 {
+        let mut pair = Pair::seeded(seed);
+        pair.phones.iter().for_each(|phone| phone.host.set_scans_on_demand(true));
+        pair.input(0, Input::Hold([1; 32]));
+        // The wake-up falls into the last second of a scan that the radio had planned.
+        pair.run(51_000);
+        assert!(pair.phones.iter().all(|it| it.times(b'S').is_empty() && !it.host.is_busy()));
+        pair.phones[0].host.wake();
+        pair.run(120_000);
+        assert_eq!(
+            (pair.phones[0].times(b'S'), pair.phones[0].times(b'E')),
+            (vec![51_020], vec![55_020])
+        );
+        assert!(pair.phones[1].times(b'S').is_empty());
+        assert!(pair.phones.iter().all(|it| it.events.iter().any(|event| up(event).is_some())));
+        assert!(pair.phones.iter().all(|it| !it.host.is_busy()));
+    }
+}
+
+#[test]
+fn repeated_radio_failures_are_reported_until_a_success() {
+    let mut pair = Pair::new();
+    pair.run(100);
+    let host = pair.phones[0].host.clone();
+    let broken = || (host.is_advertising_broken(), host.is_scanning_broken());
+    for _ in 0..3 {
+        assert_eq!(broken(), (false, false));
+        host.report(&encode(b'a', 0, 0, 0, &[]));
+        pair.lose_scan(0);
+        pair.run(1_100);
+    }
+    assert_eq!(broken(), (true, true));
+    host.report(&encode(b'a', 0, 0, 1, &[]));
+    pair.run(60_000);
+    assert_eq!(broken(), (false, false));
+}
