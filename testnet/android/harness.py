@@ -7,6 +7,7 @@
         asha.call("/v1/balance")        # or open asha.url in a browser
 """
 
+import abc
 import contextlib
 import http.client
 import json
@@ -58,18 +59,43 @@ def setting_lines(settings: dict[str, object]) -> list[str]:
 
 
 class Bank:
-    def __init__(self, world: "World") -> None:
+    """`origin` is that of a proxy, if there is one."""
+
+    def __init__(self, world: "World", origin: str | None, store: str) -> None:
+        self.world = world
         self.dir = world.dir / "bank"
+        self.store = store
         self.command("init", "--network", "village", "--bank", 1, "--name", "Saraswati Bank")
+        if store != "directory":
+            self.command("migrate", "--store", store)
         # The origin must name the port. A bound socket that does not listen reserves it for the gateway.
         with socket.socket() as reserved:
             reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             reserved.bind(("127.0.0.1", 0))
             self.port: int = reserved.getsockname()[1]
-            self.origin = f"http://localhost:{self.port}"
-            flags = f"--no-mdns --listen 127.0.0.1:0 --public 127.0.0.1:{self.port} --public-url {self.origin}"
-            self.process = world.spawn("bank", PROGRAMS / "hundi-gateway", "--dir", self.dir, "run", *flags.split())
-            self.process.expect("the public URL is")
+            self.origin = origin or f"http://localhost:{self.port}"
+            self.start()
+
+    def start(self) -> None:
+        flags = f"--no-mdns --listen 127.0.0.1:0 --public 127.0.0.1:{self.port} --public-url {self.origin}"
+        command = PROGRAMS / "hundi-gateway", "--dir", self.dir, "run", "--store", self.store, *flags.split()
+        self.process = self.world.spawn(self.dir.name, *command)
+        self.process.expect("the public URL is")
+
+    def configure(self, settings: str) -> None:
+        """Restarts the gateway with more lines in its settings file."""
+        self.process.kill()
+        with (self.dir / "gateway.toml").open("a") as file:
+            file.write(f"\n{settings}\n")
+        self.start()
+
+    def get(self, path: str) -> Any:
+        """Reads from the admin API."""
+        address = json.loads((self.dir / "api.json").read_text())["address"]
+        token = (self.dir / "api.token").read_text().strip()
+        with contextlib.closing(http.client.HTTPConnection(address, timeout=TIMEOUT_S)) as connection:
+            connection.request("GET", path, headers={"Authorization": f"Bearer {token}"})
+            return json.load(connection.getresponse())
 
     def command(self, *arguments: object) -> Any:
         """Runs a `hundi-gateway` command, which must succeed."""
@@ -87,15 +113,70 @@ class Bank:
         }
 
 
-class Phone:
+class Wallet(abc.ABC):
+    """A phone as its page uses it."""
+
+    port: int
+
+    def __init__(self, world: "World", name: str) -> None:
+        self.world = world
+        self.name = name
+        self.dir = world.dir / name
+        self.dir.mkdir(mode=0o700)
+
+    @abc.abstractmethod
+    def call(self, path: str, body: object = None) -> Any: ...
+
+    @abc.abstractmethod
+    def set_online(self, online: bool) -> None: ...
+
+    def http(self, path: str, body: str | None = None) -> Any:
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.port, timeout=TIMEOUT_S)) as connection:
+            connection.request("GET" if body is None else "POST", path, None if body is None else body.encode())
+            response = connection.getresponse()
+            text = response.read().decode()
+        assert response.status == 200, f"{path}: {text}"
+        return json.loads(text)
+
+    def join(self) -> Self:
+        self.call("/v1/join", {"invitation": self.world.bank.invite(self.name).partition("#join=")[2]})
+        self.world.bank.command("confirm", self.call("/v1/phone")["digits"])
+        wait_for(f"{self.name}'s confirmation", lambda: not self.call("/v1/phone")["digits"])
+        wait_for(f"{self.name}'s limit", lambda: self.call("/v1/balance")["left_minor"] == LIMIT_MINOR)
+        wait_for(f"{self.name}'s name card", lambda: self.call("/v1/balance")["name"])
+        return self
+
+    def await_bluetooth(self, on: bool = True) -> None:
+        wait_for(f"{self.name}: bluetooth={on}", lambda: self.call("/v1/phone")["mesh"]["bluetooth"] == on)
+
+    def request(self, amount_minor: int) -> str:
+        """Returns the link of a payment request with a Bluetooth session."""
+        self.await_bluetooth()
+        request = self.call("/v1/requests", {"amount_minor": amount_minor})
+        assert request["ble"], request
+        return str(request["uri"])
+
+    def pay(self, uri: str) -> str:
+        """Returns the payment's id without waiting for the payee."""
+        return str(self.call("/v1/payments", {"uri": uri})["id"])
+
+    def payments(self) -> dict[str, Any]:
+        return {entry["id"]: entry for entry in self.call("/v1/history")["payments"] if entry["kind"] == "payment"}
+
+    def state(self, payment: str) -> str | None:
+        entry = self.payments().get(payment)
+        return str(entry["state"]) if entry else None
+
+    def await_state(self, payment: str, *states: str) -> None:
+        wait_for(f"{self.name}'s payment to be {' or '.join(states)}", lambda: self.state(payment) in states)
+
+
+class Phone(Wallet):
     """`config` and `data_key` may be changed while it is not running. Settings survive a restart; `url` does not."""
 
     def __init__(self, world: "World", name: str, **settings: object) -> None:
-        self.world = world
-        self.name = name
+        super().__init__(world, name)
         self.settings = settings
-        self.dir = world.dir / name
-        self.dir.mkdir(mode=0o700)
         self.data_key = os.urandom(32)
         self.network = 1
         self.proxy = Proxy(world.bank.port)
@@ -126,14 +207,6 @@ class Phone:
     def kill(self) -> None:
         """Sends SIGKILL, as Android does."""
         self.process.kill()
-
-    def http(self, path: str, body: str | None = None) -> Any:
-        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.port, timeout=TIMEOUT_S)) as connection:
-            connection.request("GET" if body is None else "POST", path, None if body is None else body.encode())
-            response = connection.getresponse()
-            text = response.read().decode()
-        assert response.status == 200, f"{path}: {text}"
-        return json.loads(text)
 
     def call(self, path: str, body: object = None) -> Any:
         """Sends a request through the bridge, as the wallet does."""
@@ -172,52 +245,25 @@ class Phone:
         """Hands text to the open wallet, as after an NFC tap."""
         self.http("/event", json.dumps({"scanned": text}))
 
-    def join(self) -> Self:
-        self.call("/v1/join", {"invitation": self.world.bank.invite(self.name).partition("#join=")[2]})
-        self.world.bank.command("confirm", self.call("/v1/phone")["digits"])
-        wait_for(f"{self.name}'s confirmation", lambda: not self.call("/v1/phone")["digits"])
-        wait_for(f"{self.name}'s limit", lambda: self.call("/v1/balance")["left_minor"] == LIMIT_MINOR)
-        wait_for(f"{self.name}'s name card", lambda: self.call("/v1/balance")["name"])
-        return self
-
-    def await_bluetooth(self, on: bool = True) -> None:
-        wait_for(f"{self.name}: bluetooth={on}", lambda: self.call("/v1/phone")["mesh"]["bluetooth"] == on)
-
-    def request(self, amount_minor: int) -> str:
-        """Returns the link of a payment request with a Bluetooth session."""
-        self.await_bluetooth()
-        request = self.call("/v1/requests", {"amount_minor": amount_minor})
-        assert request["ble"], request
-        return str(request["uri"])
-
-    def pay(self, uri: str) -> str:
-        """Returns the payment's id without waiting for the payee."""
-        return str(self.call("/v1/payments", {"uri": uri})["id"])
-
-    def payments(self) -> dict[str, Any]:
-        return {entry["id"]: entry for entry in self.call("/v1/history")["payments"] if entry["kind"] == "payment"}
-
-    def state(self, payment: str) -> str | None:
-        entry = self.payments().get(payment)
-        return str(entry["state"]) if entry else None
-
-    def await_state(self, payment: str, *states: str) -> None:
-        wait_for(f"{self.name}'s payment to be {' or '.join(states)}", lambda: self.state(payment) in states)
-
 
 class World:
     """Owns all processes and files. If LOGS names a folder, the logs are copied there at the end."""
 
-    def __init__(self, name: str = "world") -> None:
+    def __init__(self, name: str = "world", store: str = "directory") -> None:
+        self.environment: dict[str, str] = {}
         with contextlib.ExitStack() as self.cleanup:
             self.dir = Path(self.cleanup.enter_context(tempfile.TemporaryDirectory(prefix="hundi-android-")))
             if "LOGS" in os.environ:
                 self.cleanup.callback(self.copy_logs, Path(os.environ["LOGS"], name))
             modules = f"{ROOT}:{TOOLS / 'bumble'}"
             air = self.spawn("air", sys.executable, "-B", "-m", "testnet.android.air", PYTHONPATH=modules)
-            self.bank = Bank(self)
+            self.bank = Bank(self, self.prepare(), store)
             self.air_port, self.controller_port = map(int, air.expect(r"LISTENING (\d+) (\d+)\n").groups())
             self.cleanup = self.cleanup.pop_all()
+
+    def prepare(self) -> str | None:
+        """Runs before the bank starts. Returns the origin of a proxy in front of it, if any."""
+        return None
 
     def __enter__(self) -> Self:
         return self
@@ -226,7 +272,7 @@ class World:
         self.cleanup.close()
 
     def spawn(self, name: str, *command: object, **environment: str) -> Process:
-        process = Process(self.dir / f"{name}.log", *command, **environment)
+        process = Process(self.dir / f"{name}.log", *command, **(self.environment | environment))
         self.cleanup.callback(process.kill)
         return process
 

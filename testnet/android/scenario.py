@@ -2,7 +2,7 @@
 
 import unittest
 
-from testnet.android.harness import Phone, World
+from testnet.android.harness import Phone, Wallet, World
 from testnet.android.support import wait_for
 
 
@@ -19,16 +19,16 @@ class Scenario(unittest.TestCase):
         phone.set_online(False)
         return phone
 
-    def pay(self, payer: Phone, payee: Phone, amount_minor: int) -> str:
+    def pay(self, payer: Wallet, payee: Wallet, amount_minor: int) -> str:
         payment = payer.pay(payee.request(amount_minor))
         self.await_accepted(payment, payer, payee)
         return payment
 
-    def await_accepted(self, payment: str, *phones: Phone) -> None:
+    def await_accepted(self, payment: str, *phones: Wallet) -> None:
         for phone in phones:
             phone.await_state(payment, "received", "settled")
 
-    def settle(self, gains: dict[Phone, int]) -> None:
+    def settle(self, gains: dict[Wallet, int]) -> None:
         """Brings the phones online, and checks what each has gained according to itself and to the bank."""
         for phone in gains:
             phone.set_online(True)

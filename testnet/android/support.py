@@ -45,7 +45,8 @@ def java_classes() -> str:
     classes = tempfile.mkdtemp(prefix="hundi-classes-")
     atexit.register(shutil.rmtree, classes)
     app = ROOT / "node/android/app/src/main/java/org/hundi"
-    sources = [app / "Native.java", app / "Bridge.java", *app.glob("radio/*.java"), *HERE.glob("java/**/*.java")]
+    sources = [app / f"{name}.java" for name in ("Awake", "Bridge", "Native")]
+    sources += [*app.glob("radio/*.java"), *HERE.glob("java/**/*.java")]
     subprocess.run(["javac", "-J-XX:TieredStopAtLevel=1", "-Xlint:all", "-d", classes, *sources], check=True)
     return classes
 
@@ -89,13 +90,13 @@ def shut_down(connection: socket.socket) -> None:
 
 
 class Proxy:
-    """Forwards a free loopback port to another one. While disabled, it cuts every connection."""
+    """Forwards a loopback port, by default a free one, to another one. While disabled, it cuts every connection."""
 
-    def __init__(self, target_port: int) -> None:
+    def __init__(self, target_port: int, port: int = 0) -> None:
         self.target_port = target_port
         self.enabled = True
         self.clients: set[socket.socket] = set()
-        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.listener = socket.create_server(("127.0.0.1", port))
         self.port: int = self.listener.getsockname()[1]
         threading.Thread(target=self._accept, daemon=True).start()
 

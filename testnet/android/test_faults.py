@@ -76,13 +76,11 @@ class Recovery(Scenario):
         self.await_accepted(payment, asha, ravi)
         self.settle({asha: -1_000, ravi: 1_000})
 
-    def test_no_adapter_no_location_and_a_stopped_service(self) -> None:
+    def test_no_adapter_and_a_stopped_service(self) -> None:
         asha = self.offline("Asha")
-        ravi = self.offline("Ravi", sdk=29, bluetooth_supported=False, location_on=False, l2cap="none")
+        ravi = self.offline("Ravi", sdk=29, bluetooth_supported=False, l2cap="none")
         self.await_problem(ravi, "bluetooth-unsupported")
         ravi.set(bluetooth_supported=True)
-        self.await_problem(ravi, "location-off")
-        ravi.set(location_on=True)
         ravi.await_bluetooth()
         ravi.set(service=False)
         ravi.await_bluetooth(False)
@@ -97,6 +95,40 @@ class Recovery(Scenario):
         self.pay(asha, ravi, 1_000)
         wait_for("all failures", lambda: (asha.count("scan_failures"), ravi.count("advertiser_failures")) == (1, 2))
         self.assertEqual(ravi.count("server_failures"), 1)
+        self.settle({asha: -1_000, ravi: 1_000})
+
+
+class BrokenRadio(Scenario):
+    def problems(self, phone: Phone) -> list[str]:
+        return list(phone.call("/v1/phone")["mesh"]["problems"])
+
+    def test_android_10_receives_while_location_is_off(self) -> None:
+        asha, ravi = self.offline("Asha"), self.offline("Ravi", sdk=29, location_on=False)
+        self.pay(asha, ravi, 1_000)
+        self.assertEqual(self.problems(ravi), ["location-off"])
+        self.assertFalse(ravi.call("/v1/phone")["mesh"]["can_scan"])
+        self.settle({asha: -1_000, ravi: 1_000})
+
+    def test_failed_advertising_and_scanning_are_shown_and_reported(self) -> None:
+        ravi = self.world.customer("Ravi", model="vivo Y12", advertiser_failures=1_000, scan_failures=1_000)
+        wait_for("both problems", lambda: self.problems(ravi) == ["advertising-failed", "scanning-failed"])
+        self.assertFalse(ravi.call("/v1/requests", {"amount_minor": 1})["ble"])
+        places = {"advertising-failed/vivo": 1, "scanning-failed/vivo": 1}
+        wait_for("the report", lambda: self.world.bank.get("/v1/crashes/android")["places"] == places)
+        ravi.set(advertiser_failures=0, scan_failures=0)
+        wait_for("recovery", lambda: not self.problems(ravi))
+        ravi.request(1)
+
+
+class BrokenFilter(Scenario):
+    def test_an_open_wallet_finds_neighbours_and_the_self_test_names_the_fault(self) -> None:
+        asha, ravi = self.offline("Asha", broken_filter=True), self.offline("Ravi", scan_failures=1_000_000)
+        payment = asha.pay(ravi.call("/v1/requests", {"amount_minor": 1_000, "standing": True})["uri"])
+        self.await_accepted(payment, asha, ravi)
+        report = asha.call("/app/self-test", {})["report"]
+        self.assertRegex(report, r"FAIL bluetooth-filter: sightings: 0 with the filter, [1-9]\d* without")
+        asha.set(broken_filter=False)
+        self.assertIn("ok   bluetooth-filter", asha.call("/app/self-test", {})["report"])
         self.settle({asha: -1_000, ravi: 1_000})
 
 

@@ -1,6 +1,7 @@
 """The app's wallet in Chromium, through the real bridge, library and radio classes. Needs chromedriver."""
 
 import base64
+import functools
 import json
 import re
 import unittest
@@ -33,6 +34,21 @@ FAIL_WRITES = """
     const port = await hundiPort;
     const post = port.postMessage.bind(port);
     port.postMessage = (text) => post(text.replace('"table":"', '"table":"-'));
+"""
+# Like the portal's poster, it makes both files first. One link is in the document, and the other is not.
+CLICK_DOWNLOADS = """
+    const urls = ["png", "svg"].map((text) => URL.createObjectURL(new Blob([text])));
+    const [png, svg] = urls.map((href) => Object.assign(document.createElement("a"), { href, onclick: () => false }));
+    [png.download, svg.download] = ["code.png", "code.svg"];
+    document.body.append(png);
+    png.dispatchEvent(new MouseEvent("click", { cancelable: true }));
+    svg.click();
+    URL.revokeObjectURL(svg.href);
+    return urls;
+"""
+FAIL_IN_HOME = """
+    const error = Object.assign(new Error("Asha"), { stack: "at /page/vendor/preact.js:1:1 at /page/home.js:12:3" });
+    dispatchEvent(new ErrorEvent("error", { error }));
 """
 
 
@@ -102,15 +118,6 @@ class WalletTest(unittest.TestCase):
         self.browsers.append(browser := Browser(self.world, name, *flags))
         return browser
 
-    def configure_bank(self, settings: str) -> None:
-        bank = self.world.bank
-        bank.process.kill()
-        with (bank.dir / "gateway.toml").open("a") as file:
-            file.write(f"\n{settings}\n")
-        flags = f"--no-mdns --listen 127.0.0.1:0 --public 127.0.0.1:{bank.port} --public-url {bank.origin}"
-        bank.process = self.world.spawn("bank", PROGRAMS / "hundi-gateway", "--dir", bank.dir, "run", *flags.split())
-        bank.process.expect("the public URL is")
-
 
 class Setup(WalletTest):
     def test_join_fix_problems_and_run_the_self_test(self) -> None:
@@ -142,7 +149,7 @@ class Setup(WalletTest):
         asha.sees("Everything is switched on")
 
         asha.press("Self-test", "Run the test")
-        asha.sees("of 14 checks passed")
+        asha.sees("of 15 checks passed")
         asha.check_layout("self-test")
         self.assertNotIn("check-", asha.text())
         report = asha.press_for("Share the report", "share")["text"]
@@ -157,7 +164,7 @@ class Setup(WalletTest):
         asha.check_layout("keystore")
 
     def test_integrity_and_notification_settings_in_hindi(self) -> None:
-        self.configure_bank('integrity_warn = "root"')
+        self.world.bank.configure('integrity_warn = "root"')
         asha = self.app(self.world.customer("Asha", signals=["root"]))
         ravi = self.world.customer("Ravi")
         asha.sees("This phone may be unsafe")
@@ -201,6 +208,41 @@ class Setup(WalletTest):
         asha.sees("Devices by Bluetooth")
         asha.sees("On Wi-Fi only")
 
+    def test_a_stopped_app_shows_the_makers_steps_and_the_owner_limits_carrying(self) -> None:
+        phone = self.world.customer("Asha", model="Redmi 9A")
+        for uptime_s in 1, 7_200:  # The alarm that the first report sets is missed by the second.
+            phone.set(uptime_s=uptime_s)
+        asha = self.app(phone)
+        asha.press("Your phone stopped the app")
+        asha.sees("switch on Autostart")
+        asha.check_layout("stopped")
+        self.assertEqual(asha.press_for("Open settings", "fix")["problem"], "stopped")
+        asha.press("Battery", "Only while charging")
+        wait_for("the choice", lambda: json.loads((phone.dir / "preferences.json").read_text())["carry"] == "charging")
+        asha.check_layout("battery")
+        asha.press("Back", "Back", "हिन्दी", "आपके फ़ोन ने ऐप रोक दिया था")
+        asha.sees("चार्ज होते समय")
+        asha.check_layout("stopped-hi")
+        asha.press("बैटरी")
+        asha.check_layout("battery-hi")
+        asha.press("वापस", "हटाएँ")
+        wait_for("the dismissal", lambda: not phone.call("/v1/phone")["mesh"]["problems"])
+
+    def test_several_downloads_keep_their_names_and_a_page_error_reaches_the_bank(self) -> None:
+        asha = self.app(self.world.customer("Asha"))
+        asha.run((ROOT / "node/android/page/webview-patches.js").read_text())
+        urls = asha.run(CLICK_DOWNLOADS)
+        for url, name, data in zip(urls, ("code.png", "code.svg"), ("cG5n", "c3Zn"), strict=True):
+            wait_for(name, functools.partial(asha.run, "return hundiDownload(arguments[0]).data", url))
+            file = asha.run("return hundiDownload(arguments[0])", url)
+            self.assertEqual((file["name"], file["data"].rpartition(",")[2]), (name, data))
+        self.assertEqual(asha.run("let asked; prompt = (it) => { asked = it; }; print(); return asked"), "hundi:print")
+
+        asha.run(FAIL_IN_HOME)
+        asha.phone.set_online(False)
+        asha.phone.set_online(True)
+        wait_for("the report", lambda: self.world.bank.get("/v1/crashes/android")["places"] == {"home.js:12": 1})
+
     def test_an_open_wallet_reopens_a_resting_link(self) -> None:
         asha = self.app(self.world.customer("Asha", metered=True))
         asha.press("Nobody nearby")
@@ -216,7 +258,7 @@ class Setup(WalletTest):
         self.assertFalse(asha.has_shown("not reached"))
 
     def test_a_restricted_phone_says_why_it_has_no_limit(self) -> None:
-        self.configure_bank('integrity_restrict = "root"')
+        self.world.bank.configure('integrity_restrict = "root"')
         asha = self.app(self.world.phone("Asha", signals=["root"]))
         asha.open(f"{asha.phone.url}#{self.world.bank.invite('Asha').partition('#')[2]}")
         asha.press("Join to sell")
@@ -246,7 +288,7 @@ class Setup(WalletTest):
         }
         links = [{"relation": ["delegate_permission/common.handle_all_urls"], "target": target}]
         (release / "assetlinks.json").write_text(json.dumps(links))
-        self.configure_bank(f'public = "127.0.0.1:{self.world.bank.port}"\nandroid_app = "{release}"')
+        self.world.bank.configure(f'public = "127.0.0.1:{self.world.bank.port}"\nandroid_app = "{release}"')
         page = self.browser("page", "--user-agent=Mozilla/5.0 (Linux; Android 14) Chrome/140.0 Mobile")
         page.open(invitation := self.world.bank.invite("Asha"))
         page.sees("Get the app")
@@ -442,7 +484,7 @@ class Payments(WalletTest):
         self.world.bank.process.kill()
         meera.press("Back", "Back", "All payments", "Your account")
         meera.sees("Your bank cannot be reached now")
-        self.configure_bank("")
+        self.world.bank.configure("")
 
 
 class Interruptions(WalletTest):

@@ -27,7 +27,10 @@ function mirror(read, send) {
 const mirrors = [
   mirror(() => holds.secret > 0 || holds.shareable === 0, (on) => callHost("secure", { on })),
   mirror(() => holds.awake > 0, (on) => callHost("awake", { on })),
-  mirror(() => (document.hidden ? null : tagText), (text) => callNode("/app/nfc", { text })),
+  mirror(() => (document.hidden ? null : tagText), async (text) => {
+    await callNode("/app/nfc", { text });
+    await callHost("offer", { on: text !== null });
+  }),
 ];
 const sync = () => mirrors.forEach((update) => update());
 

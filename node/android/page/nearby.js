@@ -1,14 +1,16 @@
 // Mesh status: the line on the home screen, the Nearby screen with each problem and its fix, and the first-run explanation.
 
 import { html, useState } from "/page/vendor/preact.js";
-import { callHost } from "/page/bridge.js";
+import { BatteryLink } from "/page/battery.js";
+import { callHost, callNode } from "/page/bridge.js";
 import { MobileDataLink } from "/page/mobile-data.js";
 import { Back, Bar, Dock, Icon } from "/page/parts.js";
 import { preferences } from "/page/preferences.js";
 import { say } from "/page/words.js";
 
 /**
- * @typedef {{ bluetooth: boolean, bluetooth_peers: number, wifi_peers: number, problems: string[], integrity: string | null }} Mesh
+ * @typedef {{ bluetooth: boolean, can_scan: boolean, bluetooth_peers: number, wifi_peers: number }} Radios
+ * @typedef {Radios & { problems: string[], maker: string, integrity: string | null }} Mesh
  * @typedef {{ mesh: Mesh, carried: number, online: boolean, frozen: boolean, digits?: string }} Phone
  * @typedef {{ own: Phone, screen: string, isAway: boolean, go: import("../../page/platform.js").Go, look: () => Promise<void> }} ScreenProps
  */
@@ -18,9 +20,13 @@ const FIXES = {
   "nearby-permission": "fix-allow",
   "bluetooth-off": "fix-on",
   "bluetooth-failed": "fix-settings",
+  "advertising-failed": "fix-settings",
+  "scanning-failed": "fix-settings",
   "location-off": "fix-on",
   "background-location": "fix-allow",
   "battery": "fix-settings",
+  "battery-saver": "fix-settings",
+  "stopped": "fix-settings",
   "notifications": "fix-allow",
   "wifi-off": "fix-settings",
   "nfc-off": "fix-on",
@@ -28,7 +34,9 @@ const FIXES = {
   "screen-lock": "fix-settings",
 };
 /** Everyday states: they come last and have no warning mark. */
-const MINOR = ["wifi-off", "nfc-off"];
+const MINOR = ["battery-saver", "wifi-off", "nfc-off"];
+/** Past events, which stay until the owner dismisses them. */
+const INCIDENTS = ["stopped", "crashed"];
 
 /** @param {Mesh} mesh Lists its problems and the bank's integrity decision, most serious first. */
 function problemsOf({ problems, integrity }) {
@@ -54,16 +62,21 @@ export function Status({ own: { mesh, carried }, go }) {
     <span class="who">${parts.filter(Boolean).join(" · ")}</span><${Icon} name="next" /></button>`;
 }
 
-/** @param {{ code: string, look: ScreenProps["look"] }} props */
-export function ProblemCard({ code, look }) {
+/** @param {{ code: string, maker?: string, look: ScreenProps["look"] }} props */
+export function ProblemCard({ code, maker, look }) {
   const [hasFailed, setFailed] = useState(false);
   const fix = () => {
     setFailed(false);
     callHost("fix", { problem: code }).then(look, (refused) => setFailed(refused.code !== "cancelled"));
   };
+  const dismiss = () => callNode("/app/dismiss", { problem: code }).then(look, () => {});
+  const steps = code === "stopped" ? say(`steps-${maker}`).split("\n") : [];
   return html`<div class="note fix ${MINOR.includes(code) ? "" : "problem"}"><h2 id="problem-${code}">${say(`problem-${code}`)}</h2>
     ${FIXES[code] && html`<button class="or" aria-describedby="problem-${code}" onClick=${fix}>${say(FIXES[code])}</button>`}
-    <p class="small">${say(`problem-${code}-why`)}</p>${hasFailed && html`<p class="small" role="alert"><b>${say("fix-failed")}</b></p>`}</div>`;
+    <p class="small">${say(`problem-${code}-why`)}</p>
+    ${steps.length > 0 && html`<ol class="small">${steps.map((/** @type {string} */ step) => html`<li>${step}</li>`)}</ol>`}
+    ${hasFailed && html`<p class="small" role="alert"><b>${say("fix-failed")}</b></p>`}
+    ${INCIDENTS.includes(code) && html`<button class="text" aria-describedby="problem-${code}" onClick=${dismiss}>${say("fix-dismiss")}</button>`}</div>`;
 }
 
 /** @param {ScreenProps} props */
@@ -80,9 +93,9 @@ export function Nearby({ own: { mesh, carried, online, frozen }, isAway, go, loo
     <div class="body grows">
       <div class="steps"><dl class="facts">${facts.map(([label, value]) => html`<dt>${say(label)}</dt><dd>${value}</dd>`)}</dl>
         <p class="soft small">${say("nearby-why")}</p></div>
-      ${problems.map((code) => html`<${ProblemCard} key=${code} code=${code} look=${look} />`)}
+      ${problems.map((code) => html`<${ProblemCard} key=${code} code=${code} maker=${mesh.maker} look=${look} />`)}
       ${problems.length === 0 && html`<p class="checked"><${Icon} name="tick" />${say("nearby-ready")}</p>`}
-      <${MobileDataLink} go=${go} /></div>
+      <div><${MobileDataLink} go=${go} /><${BatteryLink} go=${go} /></div></div>
     <${Dock}><${Back} go=${go} /><button class="or" onClick=${() => go("SelfTest")}>${say("self-test")}</button></${Dock}></section>`;
 }
 

@@ -1,6 +1,7 @@
 // The Android app's platform. node/page/platform.js describes the members.
 
 import { html, useEffect, useLayoutEffect } from "/page/vendor/preact.js";
+import { Battery } from "/page/battery.js";
 import { callHost } from "/page/bridge.js";
 import { hold, showCode } from "/page/display.js";
 import { share, speak, verify } from "/page/host.js";
@@ -39,13 +40,13 @@ function Overlay({ own, screen, go }) {
 /** @type {import("../../page/platform.js").Platform} */
 export const platform = {
   isMeshNode: true,
-  screens: { MobileData, Nearby, SelfTest, Setup },
+  screens: { Battery, MobileData, Nearby, SelfTest, Setup },
   Overlay,
   Status,
   Menu: ({ leads }) => leads("Nearby", say("nearby")),
-  requestHint: (request, own) => (request.ble && own.mesh.bluetooth ? say("ble-request") : undefined),
+  requestHint: (request, own) => (request.ble && own.mesh.bluetooth && !own.mesh.problems.includes("advertising-failed") ? say("ble-request") : undefined),
   delivery(payment, own, searchSeconds) {
-    if (!searchSeconds || !own.mesh.bluetooth) return { waitMs: SEAL_MS };
+    if (!searchSeconds || !own.mesh.bluetooth || !own.mesh.can_scan) return { waitMs: SEAL_MS };
     const fallback = bankNow(own) < payment.time + searchSeconds ? say("ble-fallback") : undefined;
     return { waitMs: BLUETOOTH_WAIT_MS, sending: say("ble-sending"), skip: say("ble-skip"), fallback };
   },

@@ -1,14 +1,14 @@
-// How payments are announced while the wallet is closed. The node keeps a copy, because it announces them.
+// How payments are announced and carried while the wallet is closed. The node keeps a copy, because it does both.
 
 import { callNode } from "/page/bridge.js";
 import { language } from "/page/words.js";
 
 const KEY = "app-preferences";
 
-/** @typedef {{ notify: boolean, speak: boolean }} Preferences */
+/** @typedef {{ notify: boolean, speak: boolean, carry: "always" | "charging" | "never" }} Preferences */
 
 /** @returns {Preferences} */
-export const preferences = () => ({ notify: true, speak: false, ...JSON.parse(localStorage.getItem(KEY) ?? "{}") });
+export const preferences = () => ({ notify: true, speak: false, carry: "always", ...JSON.parse(localStorage.getItem(KEY) ?? "{}") });
 
 /** @param {Partial<Preferences>} [change] Saved together with the current language. */
 export async function savePreferences(change) {

@@ -9,7 +9,10 @@ import { isReceipt } from "/page/receipts.js";
 
 /** Screens that a tap may replace: nothing is being confirmed or edited on them. */
 const IDLE = ["Home", "History", "Aliases", "Evening", "Family", "Limit", "Nearby", "People", "Taken", "Vouchers"];
-/** Screens that may show a code to the other phone, whose tag is then close. They accept only payments, receipts and vouchers. */
+/**
+ * Screens that may show a code to the other phone, whose tag is then close. They accept only payments, receipts and vouchers.
+ * From Android 15, a phone reads no tags while it shows a code.
+ */
 const SHOWING = ["Ask", "Detail", "Poster"];
 /** How long a screen that a tap or a link has opened ignores touches, which were aimed at the previous screen. */
 const GUARD_MS = 800;

@@ -1,9 +1,10 @@
 //! The library's blocking interface: start-up, the message envelope, and the queues that Java polls.
 
 use crate::events::Events;
+use crate::incidents::Incidents;
 use crate::keys::DataKey;
 use crate::nfc::Tag;
-use crate::node::{Node, Settings, unavailable};
+use crate::node::{Node, Settings, system_s, unavailable};
 use crate::platform::Facts;
 use hundi_node::bank::{RelayedProblem, UNREACHABLE};
 use hundi_service::Refusal;
@@ -41,6 +42,13 @@ impl App {
         let mut failure = lock(&self.failure);
         if self.running.get().is_none() {
             *failure = self.try_start(settings, data_key).err();
+        }
+        // The page names the cause. The alarms that follow must not count as missed.
+        if let (Some(_), Ok(Settings { dir, .. })) = (&*failure, serde_json::from_str(settings)) {
+            let mut incidents = Incidents::load(&dir, system_s());
+            if incidents.forget_alarm() {
+                incidents.store(&dir);
+            }
         }
         failure.is_none()
     }

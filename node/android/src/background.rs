@@ -1,30 +1,27 @@
-//! Work that continues while the wallet is closed: alarm rounds, notifications, integrity reports.
+//! Work that continues while the wallet is closed: notifications, and reports to the bank.
 
 use crate::app::lock;
 use crate::device::Device;
 use crate::node::Node;
 use crate::notifications::{self, Notice, Preferences};
-use hundi_node::daemon::{Listener, Peer};
+use crate::rounds;
+use hundi_api::Done;
+use hundi_node::bank::UNREACHABLE;
+use hundi_node::daemon::Listener;
 use hundi_node::engine::Event;
+use hundi_service::online::BankRequest;
 use serde_json::{Value, json};
 use std::collections::HashSet;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
-use tokio::time::{Instant, sleep, sleep_until, timeout};
+use tokio::time::{Instant, sleep, sleep_until};
 
-/// Seconds to the next alarm while only the mesh can move held payments. Android may delay it.
-const BUSY_WAKE_S: u64 = 60;
-/// Seconds to the next alarm otherwise.
-const IDLE_WAKE_S: u64 = 300;
-/// The longest that an alarm keeps the phone awake.
-const ROUND_MAX: Duration = Duration::from_secs(25);
-/// Interval of the check for idle links during a round.
-const ROUND_STEP: Duration = Duration::from_secs(2);
 /// Interval of the check for a new bank connection or changed facts.
 const TICK: Duration = Duration::from_secs(1);
 /// Interval between polls of the bank while the phone is awake.
 const POLL_INTERVAL: Duration = Duration::from_secs(60);
-/// Seconds for which an unchanged integrity report is not repeated while the link saves data.
+/// Seconds before a refused crash report is repeated, or an unchanged integrity report on a link
+/// that saves data.
 const REPORT_EVERY_S: u32 = 6 * 3_600;
 /// How far each poll of the account overlaps the last one, for slow commits and unequal clocks.
 const POLL_OVERLAP_S: u64 = 15 * 60;
@@ -33,6 +30,15 @@ pub(crate) struct Background {
     state: Mutex<State>,
     /// The earliest time for the next integrity report: the bank orders them by whole seconds.
     next_report: tokio::sync::Mutex<Instant>,
+    /// Locked during a poll.
+    polls: tokio::sync::Mutex<Polls>,
+}
+
+#[derive(Default)]
+struct Polls {
+    started: Option<Instant>,
+    /// When the bank last refused a crash report, as an older gateway does, in Unix seconds.
+    refused: Option<u32>,
 }
 
 struct State {
@@ -49,7 +55,11 @@ impl Background {
     pub(crate) fn new(now: u32) -> Self {
         let state =
             State { seen: HashSet::new(), since: now.into(), polled: 0, decision: Value::Null };
-        Self { state: state.into(), next_report: Instant::now().into() }
+        Self {
+            state: state.into(),
+            next_report: Instant::now().into(),
+            polls: Polls::default().into(),
+        }
     }
 
     pub(crate) fn wallet_closed(&self, now: u32) {
@@ -77,6 +87,7 @@ pub(crate) async fn start(node: &Arc<Node>, device: &Arc<Device>, listener: List
             () = follow_payments(&node, &device, listener) => {}
             () = follow_bank(&node, &device) => {}
             () = follow_family(&node, &device) => {}
+            () = follow_work(&node, &device) => {}
         }
     });
 }
@@ -91,8 +102,31 @@ async fn follow_payments(node: &Node, device: &Device, mut listener: Listener) {
     }
 }
 
+/// Has the next alarm moved when payments arrive or leave, and reports a broken radio.
+async fn follow_work(node: &Node, device: &Device) {
+    let (mut last_work, mut last_failures) = (rounds::work(device).await, Vec::new());
+    loop {
+        sleep(TICK).await;
+        let (work, failures) = (rounds::work(device).await, node.radio_failures());
+        if failures != last_failures {
+            node.shared.events.refresh_page();
+            let (maker, now) = (node.facts().maker(), device.daemon.clock().now_s());
+            node.update_incidents(|incidents| {
+                failures.iter().for_each(|it| incidents.add_daily(format!("{it}/{maker}"), now));
+            });
+        }
+        if device.bank.is_online() {
+            lock(&node.shared.facts).prove_network();
+        }
+        if work != last_work && !node.facts().foreground {
+            node.shared.events.refresh_platform();
+        }
+        (last_work, last_failures) = (work, failures);
+    }
+}
+
 async fn follow_bank(node: &Node, device: &Device) {
-    let (mut last_report, mut polled) = (None, Instant::now());
+    let (mut last_report, mut polled, mut checked) = (None, Instant::now(), Instant::now());
     // The report that the bank last accepted, and when.
     let mut accepted: Option<(Option<String>, u32)> = None;
     loop {
@@ -108,10 +142,10 @@ async fn follow_bank(node: &Node, device: &Device) {
             if !is_reported {
                 accepted = report_integrity(node, device).await.then(|| (report.clone(), now));
             }
-            poll_account(node, device).await;
+            poll_bank(node, device, checked).await;
             polled = Instant::now();
         }
-        last_report = report;
+        (last_report, checked) = (report, Instant::now());
         sleep(TICK).await;
     }
 }
@@ -133,7 +167,11 @@ async fn follow_family(node: &Node, device: &Device) {
 }
 
 /// Shows new notices about delegates and minors. Returns the next cursor, if the customer has any.
-async fn poll_family(node: &Node, device: &Device, after: Option<String>) -> Option<String> {
+pub(crate) async fn poll_family(
+    node: &Node,
+    device: &Device,
+    after: Option<String>,
+) -> Option<String> {
     if !Preferences::load(&node.settings.dir).wants_any() {
         return None;
     }
@@ -157,6 +195,26 @@ pub(crate) async fn report_integrity(node: &Node, device: &Device) -> bool {
 async fn offline_notices(device: &Device) -> Vec<Notice> {
     let history = device.daemon.ask(|engine, shelf| hundi_service::wallet::history(engine, shelf));
     history.await.map(|it| notifications::of_history(&it)).unwrap_or_default()
+}
+
+/// Polls the account and sends a crash report that is due, unless a poll has begun after `since`.
+pub(crate) async fn poll_bank(node: &Node, device: &Device, since: Instant) {
+    let mut polls = device.background.polls.lock().await;
+    if polls.started.is_some_and(|started| started > since) {
+        return;
+    }
+    polls.started = Some(Instant::now());
+    poll_account(node, device).await;
+
+    let now = device.daemon.clock().now_s();
+    let may_report = polls.refused.is_none_or(|at| now.abs_diff(at) >= REPORT_EVERY_S);
+    let Some(report) = node.incidents().report(now).filter(|_| may_report) else { return };
+    let request = BankRequest::new("/v1/crashes/android/reports", Some(json!(report)));
+    match node.client.send::<Done>(request).await {
+        Ok(_) => node.update_incidents(|incidents| incidents.acknowledge(&report, now)),
+        Err(problem) if problem.code.as_deref() == Some(UNREACHABLE) => {}
+        Err(_) => polls.refused = Some(now),
+    }
 }
 
 /// Looks for online payments, deposits and requests, which the mesh does not carry.
@@ -188,41 +246,6 @@ fn notify(node: &Node, device: &Device, notices: Vec<Notice>) {
         let preferences = Preferences::load(&node.settings.dir);
         for event in unseen.iter().rev().filter_map(|notice| notice.event(&preferences)) {
             node.shared.events.push(event);
-        }
-    }
-}
-
-/// Scans and synchronises once. Returns the seconds until the next alarm.
-pub(crate) async fn wake(node: &Arc<Node>) -> u64 {
-    let Ok(Some(device)) = node.device().await else { return IDLE_WAKE_S };
-    if !node.facts().foreground {
-        drop(timeout(ROUND_MAX, round(node, &device)).await);
-    }
-    let is_busy = device.daemon.ask(|engine, _| engine.replica().entries_len() > 0);
-    let is_cut_off = !device.bank.is_online() && !device.bank.is_resting();
-    if is_cut_off && is_busy.await == Ok(true) { BUSY_WAKE_S } else { IDLE_WAKE_S }
-}
-
-async fn round(node: &Node, device: &Device) {
-    node.shared.radio.wake();
-    device.bank.resume();
-    let has_network = node.facts().default_network != 0;
-    // A resting link connects by itself when it is due, and the polls follow.
-    if has_network && !device.bank.is_resting() {
-        if !device.bank.is_online() {
-            device.bank.reconnect();
-        }
-        poll_account(node, device).await;
-        poll_family(node, device, None).await;
-    }
-    loop {
-        sleep(ROUND_STEP).await;
-        let peers = device.daemon.peers().await.unwrap_or_default();
-        let has_met_bank = peers.iter().any(|it| it.address == Peer::BANK && it.in_sync.is_some());
-        let is_syncing = device.daemon.ask(|engine, _| engine.peers().iter().any(|it| it.syncing));
-        let is_idle = is_syncing.await != Ok(true) && !node.shared.radio.is_busy();
-        if is_idle && (has_met_bank || !has_network || device.bank.is_resting()) {
-            return;
         }
     }
 }

@@ -57,7 +57,7 @@ impl Device {
         let (daemon, listener, task) = Daemon::start_on(config, platform).await?;
         let bank = BankLink::start(daemon.clone(), membership);
         let facts = node.facts();
-        bank.set_platform(facts.metered, facts.foreground);
+        bank.set_platform(facts.is_metered(), facts.foreground);
         let api = Embedded::new(api::Device {
             daemon: daemon.clone(),
             network: network.id(),

@@ -31,6 +31,11 @@ impl Events {
         self.push(json!({ "news": true }));
     }
 
+    /// Asks Java to report the platform's facts, whose answer sets the next alarm.
+    pub(crate) fn refresh_platform(&self) {
+        self.push(json!({ "refresh": true }));
+    }
+
     /// Blocks until there is an event.
     pub(crate) fn next(&self) -> Value {
         let queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner);

@@ -1,11 +1,12 @@
-//! JNI exports for `org.hundi.Native`, which documents them. They only convert arguments.
+//! JNI exports for `org.hundi.Native`, which documents them.
 #![allow(unsafe_code)] // Exported names; nothing else here is unsafe.
 
-use crate::{App, files};
+use crate::node::Settings;
+use crate::{App, files, incidents};
 use jni::errors::{Result, ThrowRuntimeExAndDefault};
 use jni::objects::{JByteArray, JClass, JString};
 use jni::{Env, EnvUnowned};
-use std::sync::LazyLock;
+use std::sync::{LazyLock, Once};
 use zeroize::Zeroizing;
 
 static APP: LazyLock<App> = LazyLock::new(|| {
@@ -33,7 +34,12 @@ extern "system" fn Java_org_hundi_Native_start<'a>(
 ) -> bool {
     guarded(env, |env| {
         let key = if key.is_null() { Vec::new() } else { env.convert_byte_array(key)? };
-        Ok(APP.start(&config.try_to_string(env)?, &Zeroizing::new(key)))
+        let (app, config) = (&*APP, config.try_to_string(env)?);
+        if let Ok(Settings { dir, .. }) = serde_json::from_str(&config) {
+            static HOOK: Once = Once::new();
+            HOOK.call_once(|| incidents::record_panics(dir));
+        }
+        Ok(app.start(&config, &Zeroizing::new(key)))
     })
 }
 

@@ -9,6 +9,7 @@ mod background;
 mod device;
 mod events;
 mod files;
+mod incidents;
 mod jni;
 mod keys;
 #[cfg(target_os = "android")]
@@ -18,6 +19,8 @@ mod node;
 mod notifications;
 mod page_store;
 mod platform;
+mod rounds;
+mod schedule;
 mod self_test;
 
 pub use app::App;

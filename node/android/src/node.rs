@@ -2,24 +2,26 @@
 
 use crate::app::{Shared, lock};
 use crate::device::Device;
+use crate::incidents::Incidents;
 use crate::keys::{DataKey, Locked};
 use crate::notifications::Preferences;
 use crate::platform::Facts;
-use crate::{background, page_store, self_test};
+use crate::schedule::Schedule;
+use crate::{background, page_store, rounds, self_test};
 use hundi_api::Problem;
 use hundi_api::people::Phone;
 use hundi_node::bank::RelayedProblem;
 use hundi_node::bank::{BankClient, Dialer};
-use hundi_node::daemon::Adapter;
+use hundi_node::daemon::{Adapter, Clock};
 use hundi_node::disk;
 use hundi_node::home::{Home, HomeError};
-use hundi_service::{Refusal, enrolment};
+use hundi_service::{Refusal, enrolment, wallet};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::fs;
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard};
 use tokio::net::TcpStream;
 
 /// With less free space, a storage failure is reported as a full disk.
@@ -41,6 +43,8 @@ pub(crate) struct Node {
     pub(crate) key: DataKey,
     pub(crate) client: BankClient,
     pub(crate) shared: Arc<Shared>,
+    pub(crate) schedule: Mutex<Schedule>,
+    incidents: Mutex<Incidents>,
     /// Locked while the wallet's directory is created, opened or removed, and while the page's
     /// records are accessed.
     device: tokio::sync::Mutex<Option<Arc<Device>>>,
@@ -57,6 +61,10 @@ pub(crate) fn unavailable(settings: &Settings, error: impl Into<anyhow::Error>) 
     Refusal { status: 503, detail: format!("{error:#}"), code: Some(code) }
 }
 
+pub(crate) fn system_s() -> u32 {
+    Clock::default().now_s()
+}
+
 fn dialer(address: Option<SocketAddr>, shared: Arc<Shared>) -> Dialer {
     Arc::new(move |host, port| match (address, lock(&shared.facts).bank_network()) {
         (Some(address), _) => Box::pin(TcpStream::connect(address)),
@@ -70,7 +78,36 @@ impl Node {
     pub(crate) fn new(settings: Settings, key: DataKey, shared: Arc<Shared>) -> Self {
         let dialer = dialer(settings.bank_address, Arc::clone(&shared));
         let client = BankClient::with_dialer(settings.origin.clone(), dialer);
-        Self { settings, key, client, shared, device: tokio::sync::Mutex::default() }
+        let incidents = Incidents::load(&settings.dir, system_s()).into();
+        let (schedule, device) = (Mutex::default(), tokio::sync::Mutex::default());
+        Self { settings, key, client, shared, schedule, incidents, device }
+    }
+
+    pub(crate) fn incidents(&self) -> MutexGuard<'_, Incidents> {
+        lock(&self.incidents)
+    }
+
+    pub(crate) fn update_incidents(&self, change: impl FnOnce(&mut Incidents)) {
+        let mut incidents = self.incidents();
+        let before = incidents.clone();
+        change(&mut incidents);
+        if *incidents != before {
+            incidents.store(&self.settings.dir);
+        }
+    }
+
+    pub(crate) fn radio_failures(&self) -> Vec<&'static str> {
+        let radio = &self.shared.radio;
+        let advertising = radio.is_advertising_broken().then_some("advertising-failed");
+        advertising
+            .into_iter()
+            .chain(radio.is_scanning_broken().then_some("scanning-failed"))
+            .collect()
+    }
+
+    /// The failures that are shown under Nearby.
+    pub(crate) fn failures(&self) -> Vec<&'static str> {
+        [self.radio_failures(), self.incidents().problems(system_s())].concat()
     }
 
     pub(crate) fn facts(&self) -> Facts {
@@ -127,7 +164,20 @@ impl Node {
                 lock(&self.shared.tag).offer(body["text"].as_str())?;
                 Ok(json!({}))
             }
-            ("/app/wake", Some(_)) => Ok(json!({ "next_s": background::wake(self).await })),
+            ("/app/wake", Some(_)) => Ok(json!({ "next_s": rounds::run(self).await })),
+            ("/app/dismiss", Some(body)) => {
+                self.update_incidents(|it| {
+                    it.dismiss(body["problem"].as_str().unwrap_or_default())
+                });
+                Ok(json!({}))
+            }
+            ("/app/crash", Some(body)) => {
+                self.update_incidents(|it| {
+                    it.add(body["place"].as_str().unwrap_or("unknown").to_owned())
+                });
+                Ok(json!({}))
+            }
+            ("/app/unsettled", Some(_)) => Ok(json!({ "count": self.unsettled().await? })),
             ("/app/sync", Some(_)) => {
                 self.joined_device().await?.bank.sync_now();
                 Ok(json!({}))
@@ -141,20 +191,24 @@ impl Node {
                 let device = self.joined_device().await?;
                 // A session lasts for one sale. A poster is paid through the mesh.
                 let is_sale = request.get("standing") != Some(&json!(true));
-                request.insert("ble".to_owned(), json!(is_sale && device.has_radio()));
+                let is_visible = device.has_radio() && !self.shared.radio.is_advertising_broken();
+                request.insert("ble".to_owned(), json!(is_sale && is_visible));
                 device.api.relay(path, Some(request.into())).await
             }
             (_, body) => self.joined_device().await?.api.relay(path, body).await,
         }
     }
 
-    async fn set_facts(&self, facts: Facts) -> Value {
+    /// Takes Java's facts, and answers with what it is to do.
+    async fn set_facts(&self, mut facts: Facts) -> Value {
+        facts.proven_network = self.facts().proven_network;
         let before = std::mem::replace(&mut *lock(&self.shared.facts), facts.clone());
-        if let Some(device) = self.device.lock().await.as_ref() {
-            device.bank.set_platform(facts.metered, facts.foreground);
+        let is_opened = facts.foreground && !before.foreground;
+        let device = self.device.lock().await.clone();
+        if let Some(device) = &device {
+            device.bank.set_platform(facts.is_metered(), facts.foreground);
             // An owner who opens the wallet does not wait out the backoff of a metered network.
             let is_cut_off = !device.bank.is_online() && !device.bank.is_reopening();
-            let is_opened = facts.foreground && !before.foreground;
             if !facts.has_same_networks(&before) || is_opened && is_cut_off {
                 device.bank.reconnect();
             }
@@ -162,11 +216,30 @@ impl Node {
                 device.background.wallet_closed(device.daemon.clock().now_s());
             }
         }
-        if facts.foreground && !before.foreground {
+        self.shared.radio.set_scans_on_demand(!facts.foreground);
+        if is_opened {
             self.shared.radio.wake();
         }
+        let wake_in_s = rounds::plan(self, device.as_deref(), &facts).await;
+        self.update_incidents(|incidents| {
+            if device.is_some() {
+                incidents.observe(&facts, wake_in_s, system_s());
+            } else {
+                incidents.forget_alarm();
+            }
+            if is_opened {
+                incidents.add_visit();
+            }
+        });
         self.shared.events.refresh_page();
-        json!({ "bind_wifi": facts.binds_wifi() })
+        // Every multicast packet on the network wakes a phone that listens for mDNS.
+        let is_prompt = facts.charging || device.is_some_and(|it| it.bank.stays_connected());
+        json!({
+            "bind_wifi": facts.binds_wifi(),
+            "cellular": facts.needs_cellular(),
+            "multicast": facts.foreground || facts.in_round || is_prompt && !facts.battery_saver,
+            "wake_in_s": wake_in_s,
+        })
     }
 
     async fn status(self: &Arc<Self>) -> Result<Value, Problem> {
@@ -176,16 +249,33 @@ impl Node {
             None => (json!(Phone::default()), 0),
         };
         let adapter = device.as_ref().and_then(|device| device.daemon.bluetooth());
+        let facts = self.facts();
         status["origin"] = json!(self.client.origin());
         status["reopening"] = json!(device.as_ref().is_some_and(|it| it.bank.is_reopening()));
         status["mesh"] = json!({
             "bluetooth": matches!(adapter, Some(Adapter::On { .. })),
             "bluetooth_peers": self.shared.radio.nearby(),
             "wifi_peers": wifi_peers,
-            "problems": self.facts().problems(matches!(adapter, Some(Adapter::Off(_)))),
+            "can_scan": facts.can_scan() && !self.shared.radio.is_scanning_broken(),
+            "problems": facts.problems(matches!(adapter, Some(Adapter::Off(_))), &self.failures()),
+            "maker": facts.maker(),
             "integrity": device.map(|device| device.background.integrity_decision()),
         });
         Ok(status)
+    }
+
+    /// Counts the owner's payments and vouchers that may not have reached the bank.
+    async fn unsettled(self: &Arc<Self>) -> Result<usize, Refusal> {
+        let Some(device) = self.device().await? else { return Ok(0) };
+        let history = device.daemon.ask(|engine, shelf| wallet::history(engine, shelf)).await;
+        let payments = history.map_err(Refusal::conflict)?.payments;
+        let is_open = |state: &str| matches!(state, "signed" | "delivered" | "received");
+        let _exclusive = self.device.lock().await;
+        let claims = page_store::records(&self.settings.dir, &self.key, "claims");
+        let claims = claims.map_err(|error| unavailable(&self.settings, error))?;
+        let vouchers =
+            claims.iter().filter(|it| it["is_own"] == true && it["outcome"].is_null()).count();
+        Ok(payments.iter().filter(|it| is_open(&it.state)).count() + vouchers)
     }
 
     async fn join(self: &Arc<Self>, body: Value) -> Result<Value, Problem> {

@@ -1,5 +1,6 @@
 //! Decides which payments and requests deserve a notification, and words it as the page would.
 
+use crate::schedule::Carry;
 use hundi_api::counter::Requests;
 use hundi_api::people::Account;
 use hundi_api::wallet::{History, Payment};
@@ -20,6 +21,7 @@ pub(crate) struct Preferences {
     language: String,
     notify: bool,
     speak: bool,
+    pub(crate) carry: Carry,
 }
 
 impl Preferences {
@@ -172,7 +174,12 @@ mod tests {
 
     fn event(kind: Kind, language: &str, notify: bool) -> Option<Value> {
         let (sum, name) = (sum(1_250, "INR").unwrap(), Some("{sum}".to_owned()));
-        let preferences = Preferences { language: language.to_owned(), notify, speak: true };
+        let preferences = Preferences {
+            language: language.to_owned(),
+            notify,
+            speak: true,
+            ..Preferences::default()
+        };
         Notice { id: String::new(), kind, sum, name }.event(&preferences)
     }
 

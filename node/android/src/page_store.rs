@@ -30,7 +30,7 @@ pub(crate) fn handle(root: &Path, key: &DataKey, request: &Request) -> Result<Ve
     ensure!(table.bytes().all(|it| it.is_ascii_lowercase()), "{table:?} is not a table name");
     let dir = root.join(format!("page-{table}"));
     if put.is_empty() && delete.is_empty() {
-        return if dir.try_exists()? { read(&dir, key) } else { Ok(Vec::new()) };
+        return records(root, key, table);
     }
     fs::create_dir_all(&dir)?;
     for record in put {
@@ -50,9 +50,12 @@ fn file(dir: &Path, id: &str) -> PathBuf {
     dir.join(blake3::hash(id.as_bytes()).to_hex().as_str())
 }
 
-fn read(dir: &Path, key: &DataKey) -> Result<Vec<Value>> {
-    let mut records = Vec::new();
-    for entry in fs::read_dir(dir)? {
+pub(crate) fn records(root: &Path, key: &DataKey, table: &str) -> Result<Vec<Value>> {
+    let (dir, mut records) = (root.join(format!("page-{table}")), Vec::new());
+    if !dir.try_exists()? {
+        return Ok(records);
+    }
+    for entry in fs::read_dir(&dir)? {
         let path = entry?.path();
         // An interrupted write leaves a file with an extension.
         if path.extension().is_none() {

@@ -4,13 +4,19 @@ use crate::node::{LOW_DISK_BYTES, Node};
 use hundi_node::daemon::{Adapter, Clock};
 use hundi_node::disk;
 use hundi_node::home::replace_private;
+use hundi_transport_ble::hosted::Host;
 use serde_json::{Value, json};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use tokio::time::sleep;
 
 /// Long enough for one scan.
 const SCAN: Duration = Duration::from_secs(5);
+/// Enough scans to outlast Android's limit of five in 30 seconds.
+const SCANS_MAX: usize = 8;
+/// Time for the sightings of the previous scan to arrive.
+const SETTLE: Duration = Duration::from_millis(500);
 
 /// Whether a check passed, and what it found.
 type Outcome = (bool, String);
@@ -27,16 +33,22 @@ pub(crate) async fn run(node: &Arc<Node>) -> Value {
     let (bank, clock) = bank(node).await;
     let (bluetooth, psm) = match device.as_ref().and_then(|it| it.daemon.bluetooth()) {
         Some(Adapter::On { psm, .. }) => ((true, "on".to_owned()), psm),
-        Some(_) => ((false, facts.problems(true).first().unwrap_or(&"off").to_string()), None),
+        Some(_) => ((false, facts.problems(true, &[]).first().unwrap_or(&"off").to_string()), None),
         None => ((false, "starts after joining".to_owned()), None),
     };
-    if bluetooth.0 && radio.nearby() == 0 {
-        tokio::time::sleep(SCAN).await;
-    }
+    let filter =
+        if bluetooth.0 { filter(radio).await } else { (false, "needs Bluetooth".to_owned()) };
+    let failures = node.failures();
+    let bluetooth = node.radio_failures().first().map_or(bluetooth, |it| (false, (*it).to_owned()));
     let (nearby, sightings) = (radio.nearby(), radio.sightings());
     let wifi = if let Some(device) = &device { device.wifi_peers().await } else { 0 };
     let allowed =
         |is_allowed| (is_allowed, if is_allowed { "allowed" } else { "not allowed" }.to_owned());
+    let background = if failures.contains(&"stopped") {
+        (false, "an alarm was missed".to_owned())
+    } else {
+        allowed(facts.battery_exempt)
+    };
     let checks = [
         ("storage", storage),
         ("keystore", (matches!(&*facts.keystore, "strongbox" | "tee"), facts.keystore.clone())),
@@ -45,8 +57,9 @@ pub(crate) async fn run(node: &Arc<Node>) -> Value {
         ("bluetooth", bluetooth),
         ("l2cap", (psm.is_some(), psm.map_or("none".to_owned(), |psm| format!("PSM {psm}")))),
         ("bluetooth-peer", (nearby > 0, format!("{nearby} nearby, {sightings} sightings"))),
+        ("bluetooth-filter", filter),
         ("wifi-peer", (wifi > 0, format!("{wifi} connected"))),
-        ("background", allowed(facts.battery_exempt)),
+        ("background", background),
         ("notifications", allowed(facts.notifications)),
         ("nfc", (facts.nfc == "on", facts.nfc.clone())),
     ];
@@ -61,6 +74,35 @@ pub(crate) async fn run(node: &Arc<Node>) -> Value {
     let checks =
         checks.map(|(name, (ok, detail))| json!({ "name": name, "ok": ok, "detail": detail }));
     json!({ "checks": checks, "report": report })
+}
+
+/// Checks that a scan with the hardware filter, which a dark screen needs, sees what one without sees.
+async fn filter(radio: &Host) -> Outcome {
+    let mut unfiltered = scan(radio, 1).await;
+    if radio.nearby() == 0 {
+        return (false, "needs a device nearby".to_owned());
+    }
+    if unfiltered == 0 {
+        unfiltered = scan(radio, SCANS_MAX).await;
+    }
+    radio.set_forces_filter(true);
+    sleep(SETTLE).await;
+    let filtered = scan(radio, SCANS_MAX).await;
+    radio.set_forces_filter(false);
+    (filtered > 0, format!("sightings: {filtered} with the filter, {unfiltered} without"))
+}
+
+/// Scans until something is sighted, at most `scans_max` times. Returns the number of sightings.
+async fn scan(radio: &Host, scans_max: usize) -> u64 {
+    let before = radio.sightings();
+    for _ in 0..scans_max {
+        radio.wake();
+        sleep(SCAN).await;
+        if radio.sightings() > before {
+            break;
+        }
+    }
+    radio.sightings() - before
 }
 
 fn storage(dir: &Path) -> anyhow::Result<Outcome> {
@@ -80,7 +122,8 @@ async fn bank(node: &Node) -> (Outcome, Outcome) {
     match node.client.bank().await {
         Ok(bank) => {
             let seconds = Clock::system_ms().abs_diff(bank.now_ms) / 1_000;
-            let reached = (true, format!("{} ms", started.elapsed().as_millis()));
+            let route = if node.facts().uses_cellular() { " by mobile data" } else { "" };
+            let reached = (true, format!("{} ms{route}", started.elapsed().as_millis()));
             (reached, (seconds < 60, format!("{seconds} s from the bank's")))
         }
         Err(problem) => ((false, problem.detail), (false, "needs the bank".to_owned())),

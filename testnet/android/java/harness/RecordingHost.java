@@ -21,7 +21,7 @@ final class RecordingHost implements Bridge.Host, Bridge.Listener {
         actions.add(request);
         String result = switch (action) {
             case "unlock", "speak" -> Settings.get(action);
-            case "share", "copy", "print", "leave", "secure", "awake", "fix" -> "ok";
+            case "share", "copy", "print", "leave", "secure", "awake", "offer", "fix" -> "ok";
             default -> "unknown-action";
         };
         String reply = result.equals("ok")

@@ -26,6 +26,7 @@ public final class Settings {
             Map.entry("wifi_network", "1"),
             Map.entry("default_network", "1"),
             Map.entry("metered", "false"),
+            Map.entry("uptime_s", "0"),
             Map.entry("signals", "[]"));
 
     private static final Map<String, String> FAULTS = Map.ofEntries(
@@ -37,6 +38,7 @@ public final class Settings {
             Map.entry("advertiser_failures", "0"),
             Map.entry("scan_failures", "0"),
             Map.entry("server_failures", "0"),
+            Map.entry("broken_filter", "false"), // Whether a scan with filters finds nothing.
             Map.entry("service", "true"), // Whether the foreground service runs.
             Map.entry("broadcasts", "true"), // Whether the app is informed of changes.
             Map.entry("unlock", "ok"), // Or the refusal's code: "cancelled", "no-lock".

@@ -23,6 +23,7 @@
     <uses-permission android:name="android.permission.WAKE_LOCK" />
 
     <uses-permission android:name="android.permission.CAMERA" />
+    <uses-permission android:name="android.permission.HIDE_OVERLAY_WINDOWS" />
     <uses-permission android:name="android.permission.NFC" />
     <uses-permission android:name="android.permission.POST_NOTIFICATIONS" />
     <uses-permission android:name="android.permission.USE_BIOMETRIC" />
@@ -56,6 +57,7 @@
         android:fullBackupContent="false"
         android:icon="@mipmap/ic_launcher"
         android:label="${appName}"
+        android:manageSpaceActivity="org.hundi.StorageActivity"
         android:supportsRtl="true"
         android:theme="@style/Wallet"
         android:usesCleartextTraffic="true">
@@ -98,6 +100,7 @@
                 <data android:mimeType="text/plain" />
             </intent-filter>
         </activity>
+        <activity android:name="org.hundi.StorageActivity" android:exported="false" android:taskAffinity="" />
 
         <service
             android:name="org.hundi.MeshService"

@@ -2,7 +2,6 @@ package android.content;
 
 import android.bluetooth.BluetoothManager;
 import android.content.pm.PackageManager;
-import android.location.LocationManager;
 import android.os.PowerManager;
 import harness.Settings;
 import java.util.Map;
@@ -11,7 +10,6 @@ import java.util.Map;
 public class Context {
     private final Map<Class<?>, Object> services = Map.of(
             BluetoothManager.class, new BluetoothManager(),
-            LocationManager.class, new LocationManager(),
             PowerManager.class, new PowerManager());
 
     public Context getApplicationContext() {

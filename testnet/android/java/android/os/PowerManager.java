@@ -1,10 +1,15 @@
 package android.os;
 
 import harness.Rules;
+import harness.Settings;
 
 /** Stand-in: counts wake locks. A JVM never sleeps. */
 public final class PowerManager {
     public static final int PARTIAL_WAKE_LOCK = 1;
+
+    public boolean isInteractive() {
+        return Settings.is("foreground");
+    }
 
     public WakeLock newWakeLock(int level, String tag) {
         return new WakeLock();
@@ -16,5 +21,7 @@ public final class PowerManager {
         public void acquire(long timeoutMs) {
             Rules.count("wake_lock");
         }
+
+        public void release() {}
     }
 }

@@ -13,6 +13,7 @@ import java.util.Map;
 
 /** Stand-in: ignores the sixth scan in 30 seconds, and pauses an unfiltered one in the background. */
 public final class BluetoothLeScanner {
+    private static final int ANDROID_12 = 31;
     private static final int STARTS_MAX = 5;
     private static final long WINDOW_MS = 30_000;
     /** Android pads a legacy advertisement and its scan response with zeros. */
@@ -59,9 +60,12 @@ public final class BluetoothLeScanner {
     }
 
     private static boolean matches(List<ScanFilter> filters, String advertisement) {
+        if (Settings.number("sdk") < ANDROID_12 && !Settings.is("location_on")) {
+            return false;
+        }
         if (filters == null || filters.isEmpty()) {
             return Settings.is("foreground");
         }
-        return filters.stream().map(ScanFilter::hex).anyMatch(advertisement::contains);
+        return !Settings.is("broken_filter") && filters.stream().map(ScanFilter::hex).anyMatch(advertisement::contains);
     }
 }

@@ -15,7 +15,14 @@
     <string name="bank_unreachable">बैंक से संपर्क नहीं हो सका। अपना इंटरनेट जाँचें।</string>
     <string name="link_refused">यह आपके बैंक के बटुए का लिंक नहीं है।</string>
     <string name="no_app">इस फ़ोन का कोई ऐप इसे नहीं खोल सकता।</string>
-    <string name="obscured">कोई दूसरा ऐप बटुए के ऊपर दिख रहा है। आगे बढ़ने के लिए उसे बंद करें।</string>
+    <string name="obscured">कोई दूसरा ऐप बटुए के ऊपर दिख रहा है। आगे बढ़ने के लिए उसे, या स्क्रीन धुंधली करने वाले ऐप को, बंद करें।</string>
     <string name="download_saved">डाउनलोड में सहेजा गया: %1$s</string>
     <string name="download_failed">फ़ाइल सहेजी नहीं जा सकी। ब्राउज़र में कोशिश करें।</string>
+    <string name="storage_title">यह बटुआ मिटाएँ?</string>
+    <string name="storage_unsettled">बैंक में अभी पक्के नहीं हुए भुगतान और वाउचर: %1$d। मिटाने पर ये खो सकते हैं। पहले इंटरनेट के साथ बटुआ खोलें।</string>
+    <string name="storage_settled">इस फ़ोन के सभी भुगतान बैंक में पक्के हो चुके हैं।</string>
+    <string name="storage_unknown">बटुआ पढ़ा नहीं जा सका। इसमें ऐसे भुगतान हो सकते हैं जो बैंक के पास नहीं हैं। पहले अपने बैंक से पूछें।</string>
+    <string name="storage_keys">मिटाने पर आपकी चाबियाँ, वाउचर और समूह इस फ़ोन से हमेशा के लिए हट जाएँगे। आपको नया निमंत्रण लेना होगा, और आपकी ऑफ़लाइन सीमा दस दिन तक रुकी रह सकती है।</string>
+    <string name="storage_open">बटुआ खोलें</string>
+    <string name="storage_delete">मिटाएँ</string>
 </resources>

@@ -4,6 +4,7 @@
     <color name="cloth">#a12a1c</color>
     <color name="paper">#f5efe3</color>
     <color name="accent">#a12a1c</color>
+    <color name="notice">#3a342e</color>
     <bool name="light">true</bool>
 
     <style name="Base" parent="@android:style/Theme.Material.Light.NoActionBar" />

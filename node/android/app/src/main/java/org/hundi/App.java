@@ -16,10 +16,13 @@ public final class App extends Application implements Bridge.Listener {
     static final Handler MAIN = new Handler(Looper.getMainLooper());
     static final Executor BACKGROUND = Executors.newCachedThreadPool();
     /** API levels above the one that the app is compiled against. */
+    static final int ANDROID_11 = 30;
     static final int ANDROID_12 = 31;
     static final int ANDROID_13 = 33;
+    static final int ANDROID_15 = 35;
 
     private static final String ORIGIN_KEY = "org.hundi.BANK_ORIGIN";
+    private static final long NOTICE_AWAKE_MS = 500;
 
     Links links;
     Node node;
@@ -27,6 +30,10 @@ public final class App extends Application implements Bridge.Listener {
     String version;
     /** The wallet while it is visible, else null. */
     volatile WalletActivity visibleWallet;
+    /** The wallet while it exists but is not visible, else null. Main thread only. */
+    WalletActivity hiddenWallet;
+
+    private Awake awake;
 
     static App of(Context context) {
         return (App) context.getApplicationContext();
@@ -35,6 +42,7 @@ public final class App extends Application implements Bridge.Listener {
     @Override
     public void onCreate() {
         super.onCreate();
+        Thread.setDefaultUncaughtExceptionHandler(new Crashes(this));
         try {
             PackageManager packages = getPackageManager();
             Bundle metaData = packages.getApplicationInfo(getPackageName(), PackageManager.GET_META_DATA).metaData;
@@ -43,6 +51,7 @@ public final class App extends Application implements Bridge.Listener {
         } catch (PackageManager.NameNotFoundException error) {
             throw new IllegalStateException(error);
         }
+        awake = new Awake(this, "hundi:notice");
         node = new Node(this);
         speech = new Speech(this);
         Notifications.createChannels(this);
@@ -51,6 +60,12 @@ public final class App extends Application implements Bridge.Listener {
     @Override
     public void onEvent(final String text) {
         final JSONObject event = Json.parse(text);
+        if (event.optBoolean("refresh")) {
+            node.refresh();
+        }
+        if (event.has("notify")) {
+            awake.hold(NOTICE_AWAKE_MS);
+        }
         MAIN.post(new Runnable() {
             @Override
             public void run() {

@@ -10,6 +10,7 @@ public final class BootReceiver extends BroadcastReceiver {
     public void onReceive(Context context, Intent intent) {
         String action = intent.getAction();
         if (Intent.ACTION_BOOT_COMPLETED.equals(action) || Intent.ACTION_MY_PACKAGE_REPLACED.equals(action)) {
+            App.of(context).node.startedByBoot |= Intent.ACTION_BOOT_COMPLETED.equals(action);
             MeshService.start(context);
         }
     }

@@ -7,34 +7,20 @@ import android.provider.MediaStore;
 import android.util.Log;
 import android.webkit.DownloadListener;
 import android.webkit.ValueCallback;
-import android.widget.Toast;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import org.json.JSONObject;
 
 /**
- * Saves statements in Downloads. They are blobs, which a WebView cannot download and the page's content
- * security policy forbids fetching. So a script remembers the last blob, and Java polls for it: no port is needed.
+ * Saves statements and posters in Downloads. They are blobs, which a WebView cannot download and the page's content
+ * security policy forbids fetching. So a script remembers them, and Java polls for one: no port is needed.
  */
 final class Downloads implements DownloadListener {
-    private static final int MAX_BYTES = 8 << 20;
     private static final long POLL_MS = 100;
     private static final int MAX_POLLS = 100;
-    private static final String INSTALL = "window.hundiDownload ??= (() => {"
-            + "  let last = {};"
-            + "  const create = URL.createObjectURL, click = HTMLElement.prototype.click;"
-            + "  URL.createObjectURL = (blob) => (last = { blob, url: create(blob) }).url;"
-            + "  HTMLAnchorElement.prototype.click = function () {"
-            + "    if (this.href === last.url) last.name = this.download;"
-            + "    click.call(this);"
-            + "  };"
-            + "  return (url) => {"
-            + "    if (url !== last.url || last.blob.size > " + MAX_BYTES + ") return {};"
-            + "    if (!last.reader) (last.reader = new FileReader()).readAsDataURL(last.blob);"
-            + "    return { name: last.name, pending: last.reader.readyState < 2, data: last.reader.result };"
-            + "  };"
-            + "})()";
+    private static final String SCRIPT = "/page/webview-patches.js";
 
     private final WalletActivity activity;
     private final WalletClient client;
@@ -45,7 +31,7 @@ final class Downloads implements DownloadListener {
     }
 
     void install() {
-        client.view.evaluateJavascript(INSTALL, null);
+        client.view.evaluateJavascript(new String(Native.file(SCRIPT), StandardCharsets.UTF_8), null);
     }
 
     @Override
@@ -70,7 +56,7 @@ final class Downloads implements DownloadListener {
                         }
                     }, POLL_MS);
                 } else if (file.isNull("data")) {
-                    activity.toast(R.string.download_failed);
+                    activity.showNotice(R.string.download_failed);
                 } else {
                     save(ShareProvider.safeName(Json.text(file, "name")), Json.text(file, "data"));
                 }
@@ -84,10 +70,10 @@ final class Downloads implements DownloadListener {
             public void run() {
                 try {
                     write(name, Base64.getDecoder().decode(dataUrl.substring(dataUrl.lastIndexOf(',') + 1)));
-                    report(activity.getString(R.string.download_saved, name));
+                    report(R.string.download_saved, name);
                 } catch (IOException | RuntimeException error) {
                     Log.w(App.TAG, "Cannot save a download", error);
-                    report(activity.getString(R.string.download_failed));
+                    report(R.string.download_failed, name);
                 }
             }
         });
@@ -112,11 +98,11 @@ final class Downloads implements DownloadListener {
         resolver.update(uri, values, null, null);
     }
 
-    private void report(final String message) {
+    private void report(final int message, final String name) {
         App.MAIN.post(new Runnable() {
             @Override
             public void run() {
-                Toast.makeText(activity, message, Toast.LENGTH_LONG).show();
+                activity.showNotice(message, name);
             }
         });
     }

@@ -36,6 +36,8 @@ final class Fix {
                 open(enable, new Intent(Settings.ACTION_BLUETOOTH_SETTINGS));
                 break;
             case "bluetooth-failed":
+            case "advertising-failed":
+            case "scanning-failed":
                 open(new Intent(Settings.ACTION_BLUETOOTH_SETTINGS));
                 break;
             case "location-off":
@@ -47,6 +49,12 @@ final class Fix {
             case "battery":
                 Intent exemption = new Intent(Settings.ACTION_REQUEST_IGNORE_BATTERY_OPTIMIZATIONS, packageUri);
                 open(Platform.isRestricted(activity) ? appSettings : exemption, appSettings);
+                break;
+            case "stopped":
+                open(appSettings);
+                break;
+            case "battery-saver":
+                open(new Intent(Settings.ACTION_BATTERY_SAVER_SETTINGS));
                 break;
             case "notifications":
                 fixNotifications();

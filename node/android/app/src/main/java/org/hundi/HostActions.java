@@ -6,7 +6,6 @@ import android.content.ComponentName;
 import android.content.Intent;
 import android.net.Uri;
 import android.os.PersistableBundle;
-import android.print.PrintManager;
 import android.util.Log;
 import android.view.WindowManager;
 import android.webkit.WebView;
@@ -45,6 +44,7 @@ final class HostActions implements Bridge.Host {
     void reset() {
         unlock.cancel();
         activity.resetWindow();
+        activity.setOffering(false);
         App.BACKGROUND.execute(new Runnable() {
             @Override
             public void run() {
@@ -76,8 +76,11 @@ final class HostActions implements Bridge.Host {
                 reply.done();
                 break;
             case "print":
-                String job = activity.getTitle().toString();
-                activity.getSystemService(PrintManager.class).print(job, view.createPrintDocumentAdapter(job), null);
+                activity.print(view);
+                reply.done();
+                break;
+            case "offer":
+                activity.setOffering(request.optBoolean("on"));
                 reply.done();
                 break;
             case "secure":

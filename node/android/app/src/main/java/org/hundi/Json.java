@@ -9,7 +9,11 @@ final class Json {
 
     /** Builds an object from alternating names and values. */
     static JSONObject object(Object... pairs) {
-        JSONObject object = new JSONObject();
+        return put(new JSONObject(), pairs);
+    }
+
+    /** Adds alternating names and values to an object, and returns it. */
+    static JSONObject put(JSONObject object, Object... pairs) {
         try {
             for (int i = 0; i < pairs.length; i += 2) {
                 object.put((String) pairs[i], pairs[i + 1]);

@@ -19,7 +19,6 @@ import android.util.Log;
 public final class MeshService extends Service {
     /** Context.RECEIVER_EXPORTED: Bluetooth and NFC broadcast under their own user ids. */
     private static final int EXPORTED = 2;
-    private static final long FIRST_WAKE_S = 60;
 
     private static boolean running;
 
@@ -43,6 +42,7 @@ public final class MeshService extends Service {
             context.startForegroundService(new Intent(context, MeshService.class));
         } catch (IllegalStateException | SecurityException error) {
             Log.w(App.TAG, "Android refused to start the service", error);
+            App.of(context).node.onServiceRefused();
         }
     }
 
@@ -53,19 +53,22 @@ public final class MeshService extends Service {
         filter.addAction(LocationManager.MODE_CHANGED_ACTION);
         filter.addAction(NfcAdapter.ACTION_ADAPTER_STATE_CHANGED);
         filter.addAction(PowerManager.ACTION_DEVICE_IDLE_MODE_CHANGED);
+        filter.addAction(PowerManager.ACTION_POWER_SAVE_MODE_CHANGED);
+        filter.addAction(Intent.ACTION_POWER_CONNECTED);
+        filter.addAction(Intent.ACTION_POWER_DISCONNECTED);
         filter.addAction(NotificationManager.ACTION_APP_BLOCK_STATE_CHANGED);
         registerReceiver(changes, filter, Build.VERSION.SDK_INT >= App.ANDROID_13 ? EXPORTED : 0);
     }
 
     @Override
     public int onStartCommand(Intent intent, int flags, int startId) {
-        WakeAlarm.schedule(this, FIRST_WAKE_S);
         try {
             int type = ServiceInfo.FOREGROUND_SERVICE_TYPE_CONNECTED_DEVICE;
             startForeground(Notifications.SERVICE_ID, Notifications.service(this), type);
         } catch (IllegalStateException | SecurityException error) {
             // A sticky restart can be refused too. The alarm and the wallet try again.
             Log.w(App.TAG, "Android refused the foreground service", error);
+            App.of(this).node.onServiceRefused();
             stopSelf(startId);
             return START_NOT_STICKY;
         }

@@ -7,19 +7,23 @@ import android.net.NetworkRequest;
 import android.net.wifi.WifiManager;
 import android.os.Handler;
 import android.util.Log;
+import org.json.JSONObject;
 
-/** Tracks the default network and Wi-Fi, with or without internet. Runs on the thread of {@link Node}. */
+/** Tracks the default network, Wi-Fi with or without internet, and mobile data on request. */
 final class Networks {
     private final App app;
     private final Handler handler;
     private final Tracker wifi = new Tracker();
     private final Tracker defaultNetwork = new Tracker();
-    private ConnectivityManager connectivity;
+    private final ConnectivityManager connectivity;
+    /** Null unless mobile data is requested. */
+    private Tracker cellular;
     private WifiManager.MulticastLock multicast;
 
     Networks(App app, Handler handler) {
         this.app = app;
         this.handler = handler;
+        connectivity = app.getSystemService(ConnectivityManager.class);
     }
 
     /** Registers the callbacks for the life of the process. */
@@ -29,8 +33,8 @@ final class Networks {
             multicast = manager.createMulticastLock("hundi:mdns");
             multicast.setReferenceCounted(false);
         }
-        connectivity = app.getSystemService(ConnectivityManager.class);
         defaultNetwork.current = connectivity.getActiveNetwork();
+        defaultNetwork.read(connectivity.getNetworkCapabilities(defaultNetwork.current));
         NetworkRequest request = new NetworkRequest.Builder()
                 .addTransportType(NetworkCapabilities.TRANSPORT_WIFI)
                 .removeCapability(NetworkCapabilities.NET_CAPABILITY_INTERNET)
@@ -46,43 +50,68 @@ final class Networks {
         }
     }
 
-    long wifiHandle() {
-        return wifi.handle();
+    /** Adds the networks to the facts of {@code POST /app/platform}. */
+    void describe(JSONObject facts) {
+        Json.put(facts,
+                "wifi_network", wifi.handle(),
+                "default_network", defaultNetwork.handle(),
+                "cellular_network", cellular != null && cellular.validated ? cellular.handle() : 0,
+                "unvalidated", !defaultNetwork.validated,
+                "metered", !defaultNetwork.unmetered);
     }
 
-    long defaultHandle() {
-        return defaultNetwork.handle();
+    /** Sends new sockets to the internet at once. The WebView cannot choose a network. Any thread may call this. */
+    synchronized void bindForCounter() {
+        bind(cellular == null ? null : cellular.current);
     }
 
-    /** Whether the default network costs money. Until Android says otherwise, it does. */
-    boolean isMetered() {
-        return !defaultNetwork.unmetered;
-    }
-
-    /** Sends new sockets through the default network at once. Any thread may call this. */
-    synchronized void unbind() {
-        app.getSystemService(ConnectivityManager.class).bindProcessToNetwork(null);
-    }
-
-    /** Chooses the network of new sockets, and lets mDNS through while the mesh is active on Wi-Fi. */
-    synchronized void apply(boolean bindWifi, boolean active) {
-        // The binding includes the WebView, which cannot choose another network to reach the counter.
-        boolean bind = bindWifi && !app.node.isCounterVisible();
-        if (!connectivity.bindProcessToNetwork(bind ? wifi.current : null)) {
-            unbind();
+    /** Carries out the node's answer to the facts, as far as the app is active. */
+    synchronized void apply(JSONObject answer, boolean active) {
+        setCellularRequested(active && answer.optBoolean("cellular"));
+        if (app.node.isCounterVisible()) {
+            bindForCounter();
+        } else {
+            bind(answer.optBoolean("bind_wifi") ? wifi.current : null);
         }
-        if (multicast == null) {
+        boolean listens = active && wifi.current != null && answer.optBoolean("multicast");
+        if (multicast == null || multicast.isHeld() == listens) {
             return;
         }
-        if (active && wifi.current != null) {
+        if (listens) {
             multicast.acquire();
         } else {
             multicast.release();
         }
     }
 
+    private void bind(Network network) {
+        if (!connectivity.bindProcessToNetwork(network)) {
+            connectivity.bindProcessToNetwork(null);
+        }
+    }
+
+    private void setCellularRequested(boolean requested) {
+        if (!requested && cellular != null) {
+            connectivity.unregisterNetworkCallback(cellular);
+            cellular = null;
+        } else if (requested && cellular == null) {
+            NetworkRequest request = new NetworkRequest.Builder()
+                    .addTransportType(NetworkCapabilities.TRANSPORT_CELLULAR)
+                    .addCapability(NetworkCapabilities.NET_CAPABILITY_INTERNET)
+                    .build();
+            try {
+                Tracker tracker = new Tracker();
+                connectivity.requestNetwork(request, tracker, handler);
+                cellular = tracker;
+            } catch (SecurityException error) {
+                Log.w(App.TAG, "Cannot request mobile data", error);
+            }
+        }
+    }
+
+    /** Changed only on the thread of {@link Node}. Until Android says otherwise, a network is metered. */
     private final class Tracker extends ConnectivityManager.NetworkCallback {
-        private Network current;
+        private volatile Network current;
         private boolean validated;
         private boolean unmetered;
 
@@ -90,19 +119,25 @@ final class Networks {
             return current == null ? 0 : current.getNetworkHandle();
         }
 
-        @Override
-        public void onAvailable(Network network) {
-            current = network;
-            app.node.refresh();
+        /** Returns whether anything has changed. */
+        boolean read(NetworkCapabilities capabilities) {
+            boolean wasValidated = validated;
+            boolean wasUnmetered = unmetered;
+            validated = has(capabilities, NetworkCapabilities.NET_CAPABILITY_VALIDATED);
+            unmetered = has(capabilities, NetworkCapabilities.NET_CAPABILITY_NOT_METERED);
+            return validated != wasValidated || unmetered != wasUnmetered;
         }
 
+        private boolean has(NetworkCapabilities capabilities, int capability) {
+            return capabilities != null && capabilities.hasCapability(capability);
+        }
+
+        /** Android calls this for every new network too, so the two are never reported apart. */
         @Override
         public void onCapabilitiesChanged(Network network, NetworkCapabilities capabilities) {
-            boolean isValidated = capabilities.hasCapability(NetworkCapabilities.NET_CAPABILITY_VALIDATED);
-            boolean isUnmetered = capabilities.hasCapability(NetworkCapabilities.NET_CAPABILITY_NOT_METERED);
-            if (validated != isValidated || unmetered != isUnmetered) {
-                validated = isValidated;
-                unmetered = isUnmetered;
+            boolean isChanged = read(capabilities) || !network.equals(current);
+            current = network;
+            if (isChanged) {
                 app.node.refresh();
             }
         }

@@ -1,37 +1,58 @@
 package org.hundi;
 
+import android.content.Context;
 import android.os.Handler;
 import android.os.HandlerThread;
-import android.os.PowerManager;
 import android.util.Log;
 import java.io.File;
 import java.util.Arrays;
 import java.util.concurrent.Executor;
 import org.hundi.radio.Radio;
+import org.json.JSONArray;
 import org.json.JSONObject;
 
 /** Starts the node and the radio, retries a failed start, and reports the platform's state, on its own thread. */
 final class Node {
     private static final long FIRST_RETRY_MS = 1_000;
     private static final long LAST_RETRY_MS = 300_000;
+    /** Timeouts of the wake locks, which are released when the work ends. */
     private static final long REFRESH_AWAKE_MS = 10_000;
+    private static final long ROUND_AWAKE_MS = 50_000;
     private static String libraryError;
+
+    /** Whether Android has started this process after a boot. */
+    volatile boolean startedByBoot;
 
     private final App app;
     private final Handler handler;
     private final DataKey dataKey;
     private final Networks networks;
-    private final PowerManager.WakeLock wakeLock;
+    private final Awake refreshAwake;
+    private final Awake roundAwake;
+    private final Runnable retry = new Runnable() {
+        @Override
+        public void run() {
+            refresh();
+        }
+    };
     private final Runnable update = new Runnable() {
         @Override
         public void run() {
             update();
+            synchronized (refreshAwake) {
+                if (!handler.hasCallbacks(this)) {
+                    refreshAwake.releaseIn(0);
+                }
+            }
         }
     };
     private volatile boolean serviceRunning;
+    private volatile boolean serviceRefused;
     private volatile boolean started;
     private volatile boolean counterOpen;
+    private volatile boolean inRound;
     private volatile Radio radio;
+    private JSONArray exits;
     private long retryMs = FIRST_RETRY_MS;
 
     Node(App app) {
@@ -41,7 +62,15 @@ final class Node {
         handler = new Handler(thread.getLooper());
         dataKey = new DataKey(app);
         networks = new Networks(app, handler);
-        wakeLock = WakeAlarm.newLock(app, "hundi:refresh");
+        refreshAwake = new Awake(app, "hundi:refresh");
+        roundAwake = new Awake(app, "hundi:round");
+    }
+
+    /** Returns the folder of the node's files. If it cannot be created, the node reports the cause. */
+    static File directory(Context context) {
+        File directory = new File(context.getNoBackupFilesDir(), "node");
+        directory.mkdirs();
+        return directory;
     }
 
     /** Loads the native library. Returns the linker's message if that fails, else null. */
@@ -63,8 +92,15 @@ final class Node {
         }
     }
 
+    /** Android would not let the service start. The next alarm tries again. */
+    void onServiceRefused() {
+        serviceRefused = !serviceRunning;
+        refresh();
+    }
+
     void setServiceRunning(boolean running) {
         serviceRunning = running;
+        serviceRefused &= !running;
         refresh();
     }
 
@@ -75,7 +111,7 @@ final class Node {
         }
         counterOpen = open;
         if (open) {
-            networks.unbind();
+            networks.bindForCounter();
         }
         refresh();
     }
@@ -85,11 +121,32 @@ final class Node {
         return counterOpen && app.visibleWallet != null;
     }
 
-    /** Starts the node if necessary, then re-checks permissions, radios and networks. */
+    /** Starts the node if necessary, then re-checks permissions, radios and networks, and sets the next alarm. */
     void refresh() {
-        // Left to expire, so that the node has time to use a network that has just returned.
-        wakeLock.acquire(REFRESH_AWAKE_MS);
-        handler.post(update);
+        synchronized (refreshAwake) {
+            refreshAwake.hold(REFRESH_AWAKE_MS);
+            handler.post(update);
+        }
+    }
+
+    /** Lets the node scan and synchronise, and keeps the phone awake until it has finished. */
+    void runRound() {
+        roundAwake.hold(ROUND_AWAKE_MS);
+        // Keeps the chain of alarms alive if the process dies during the round.
+        WakeAlarm.schedule(app, WakeAlarm.FALLBACK_S);
+        if (inRound) {
+            return;
+        }
+        inRound = true;
+        afterRefresh(App.BACKGROUND, new Runnable() {
+            @Override
+            public void run() {
+                call("/app/wake", Json.object());
+                inRound = false;
+                refresh();
+                roundAwake.releaseIn(0);
+            }
+        });
     }
 
     /** Refreshes, then runs a task, whether or not the node has started. */
@@ -119,31 +176,37 @@ final class Node {
 
     private void update() {
         handler.removeCallbacks(update);
+        handler.removeCallbacks(retry);
         if (libraryError() != null) {
             return;
         }
         if (!started && !start()) {
-            handler.postDelayed(update, retryMs);
+            WakeAlarm.schedule(app, WakeAlarm.FALLBACK_S);
+            handler.postDelayed(retry, retryMs);
             retryMs = Math.min(2 * retryMs, LAST_RETRY_MS);
             return;
         }
         boolean active = serviceRunning || app.visibleWallet != null;
         radio.setEnabled(active);
         radio.refresh();
-        JSONObject answer = call("/app/platform", Platform.describe(app, dataKey.protection(), networks));
-        networks.apply(answer.optBoolean("bind_wifi"), active);
+        JSONObject facts = Platform.describe(app, dataKey.protection());
+        networks.describe(facts);
+        Json.put(facts, "in_round", inRound, "exits", exits);
+        Json.put(facts, "started_by_boot", startedByBoot, "service_refused", serviceRefused);
+        JSONObject answer = call("/app/platform", facts);
+        networks.apply(answer, active);
+        WakeAlarm.schedule(app, answer.optLong("wake_in_s", WakeAlarm.FALLBACK_S));
     }
 
     private boolean start() {
-        File directory = new File(app.getNoBackupFilesDir(), "node");
-        // If this fails, the node reports the cause.
-        directory.mkdirs();
         byte[] key = dataKey.load();
-        started = Native.start(Json.object("dir", directory.getPath(), "origin", app.links.origin).toString(), key);
+        JSONObject settings = Json.object("dir", directory(app).getPath(), "origin", app.links.origin);
+        started = Native.start(settings.toString(), key);
         if (key != null) {
             Arrays.fill(key, (byte) 0);
         }
         if (started) {
+            exits = Crashes.exits(app);
             Bridge.listen(app);
             radio = Radio.start(app);
             networks.watch();

@@ -3,12 +3,17 @@ package org.hundi;
 import android.Manifest;
 import android.app.ActivityManager;
 import android.app.KeyguardManager;
-import android.bluetooth.BluetoothManager;
 import android.content.Context;
+import android.content.Intent;
+import android.content.IntentFilter;
 import android.content.pm.PackageManager;
 import android.location.LocationManager;
+import android.os.BatteryManager;
 import android.os.Build;
 import android.os.PowerManager;
+import android.os.SystemClock;
+import android.provider.Settings;
+import java.util.concurrent.TimeUnit;
 import org.hundi.radio.Radio;
 import org.json.JSONObject;
 
@@ -16,7 +21,7 @@ import org.json.JSONObject;
 final class Platform {
     private Platform() {}
 
-    static JSONObject describe(App app, String keystore, Networks networks) {
+    static JSONObject describe(App app, String keystore) {
         PowerManager power = app.getSystemService(PowerManager.class);
         return Json.object(
                 "sdk", Build.VERSION.SDK_INT,
@@ -25,7 +30,7 @@ final class Platform {
                 // The node leaves announcements to a foreground wallet, and the counter makes none.
                 "foreground", app.visibleWallet != null && !app.node.isCounterVisible(),
                 "bluetooth_supported", app.getPackageManager().hasSystemFeature(PackageManager.FEATURE_BLUETOOTH_LE),
-                "bluetooth_on", isBluetoothOn(app),
+                "bluetooth_on", Radio.isSwitchedOn(app),
                 "nearby_permission", Prompts.granted(app, Radio.permissions()),
                 "location_on", app.getSystemService(LocationManager.class).isLocationEnabled(),
                 "background_location", mayScanInBackground(app),
@@ -35,9 +40,11 @@ final class Platform {
                 "screen_lock", app.getSystemService(KeyguardManager.class).isDeviceSecure(),
                 "nfc", TagReader.state(app),
                 "keystore", keystore,
-                "wifi_network", networks.wifiHandle(),
-                "default_network", networks.defaultHandle(),
-                "metered", networks.isMetered(),
+                "charging", isPluggedIn(app),
+                "battery_saver", power.isPowerSaveMode(),
+                "boot", Settings.Global.getInt(app.getContentResolver(), Settings.Global.BOOT_COUNT, 0),
+                "uptime_s", TimeUnit.MILLISECONDS.toSeconds(SystemClock.elapsedRealtime()),
+                "awake_ms", Awake.totalMs(),
                 "signals", Integrity.signals(app));
     }
 
@@ -51,12 +58,9 @@ final class Platform {
                 || Prompts.granted(context, Manifest.permission.ACCESS_BACKGROUND_LOCATION);
     }
 
-    private static boolean isBluetoothOn(Context context) {
-        BluetoothManager manager = context.getSystemService(BluetoothManager.class);
-        try {
-            return manager != null && manager.getAdapter() != null && manager.getAdapter().isEnabled();
-        } catch (SecurityException error) {
-            return false;
-        }
+    /** BatteryManager.isCharging turns true only minutes after the charger is connected. */
+    private static boolean isPluggedIn(Context context) {
+        Intent battery = context.registerReceiver(null, new IntentFilter(Intent.ACTION_BATTERY_CHANGED));
+        return battery != null && battery.getIntExtra(BatteryManager.EXTRA_PLUGGED, 0) != 0;
     }
 }

@@ -6,7 +6,6 @@ import android.content.Context;
 import android.content.Intent;
 import android.content.pm.PackageManager;
 import android.util.Log;
-import android.widget.Toast;
 import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.Map;
@@ -22,12 +21,12 @@ final class Prompts {
     /** Static, so that a recreated activity does not mistake its predecessor's result for its own. */
     private static int nextCode = 1;
 
-    private final Activity activity;
+    private final WalletActivity activity;
     private final Map<Integer, Result> results = new HashMap<>();
     /** Android shows one permission dialog at a time, and cancels a second request. */
     private final Queue<Request> requests = new ArrayDeque<>();
 
-    Prompts(Activity activity) {
+    Prompts(WalletActivity activity) {
         this.activity = activity;
     }
 
@@ -38,6 +37,11 @@ final class Prompts {
             }
         }
         return true;
+    }
+
+    /** Whether the page waits for a dialog or another app. */
+    boolean isWaiting() {
+        return !results.isEmpty() || !requests.isEmpty();
     }
 
     /** Asks for permissions if necessary, then runs a task, whatever the answer. */
@@ -80,7 +84,7 @@ final class Prompts {
             activity.startActivityForResult(intent, code);
             results.put(code, result);
         } catch (ActivityNotFoundException | SecurityException error) {
-            Toast.makeText(activity, R.string.no_app, Toast.LENGTH_LONG).show();
+            activity.showNotice(R.string.no_app);
             result.onResult(false, null);
         }
     }

@@ -1,8 +1,8 @@
 package org.hundi;
 
 import android.content.Context;
-import android.os.PowerManager;
 import android.speech.tts.TextToSpeech;
+import android.speech.tts.UtteranceProgressListener;
 import android.speech.tts.Voice;
 import android.util.Log;
 import java.util.Locale;
@@ -22,33 +22,48 @@ final class Speech {
     private static final long AWAKE_MS = 15_000;
 
     private final Context context;
-    private final PowerManager.WakeLock wakeLock;
+    private final Awake awake;
     /** Owns the engine, whose calls block. */
     private final ScheduledExecutorService thread = Executors.newSingleThreadScheduledExecutor();
     private TextToSpeech engine;
     private Future<?> idle;
+    /** Numbers the texts. Guarded by this. */
+    private long last;
 
     Speech(Context context) {
         this.context = context;
-        wakeLock = WakeAlarm.newLock(context, "hundi:speech");
+        awake = new Awake(context, "hundi:speech");
     }
 
     /** Replies as soon as the text is queued. */
     void speak(final String text, final String language, final Reply reply) {
-        wakeLock.acquire(AWAKE_MS);
+        final String id = begin();
         thread.execute(new Runnable() {
             @Override
             public void run() {
                 Locale locale = Locale.forLanguageTag(language);
                 // An engine from an earlier call may have been killed since.
-                if ((engine != null && enqueue(text, locale)) || (reconnect() && enqueue(text, locale))) {
+                if ((engine != null && enqueue(id, text, locale)) || (reconnect() && enqueue(id, text, locale))) {
                     reply.done();
                 } else {
+                    end(id);
                     reply.refuse("no-voice", "no offline voice is installed for this language");
                 }
                 disconnectWhenIdle();
             }
         });
+    }
+
+    private synchronized String begin() {
+        awake.hold(AWAKE_MS);
+        return String.valueOf(++last);
+    }
+
+    /** Texts are spoken in order, so the phone may sleep after the last one. */
+    private synchronized void end(String id) {
+        if (String.valueOf(last).equals(id)) {
+            awake.releaseIn(0);
+        }
     }
 
     private boolean reconnect() {
@@ -61,6 +76,7 @@ final class Speech {
                     result.complete(status);
                 }
             });
+            engine.setOnUtteranceProgressListener(new Progress());
             return result.get(INIT_TIMEOUT_S, TimeUnit.SECONDS) == TextToSpeech.SUCCESS;
         } catch (ExecutionException | InterruptedException | TimeoutException | RuntimeException error) {
             Log.w(App.TAG, "Cannot start the speech engine", error);
@@ -68,12 +84,12 @@ final class Speech {
         }
     }
 
-    private boolean enqueue(String text, Locale locale) {
+    private boolean enqueue(String id, String text, Locale locale) {
         try {
             Voice voice = findVoice(locale);
             return voice != null
                     && engine.setVoice(voice) == TextToSpeech.SUCCESS
-                    && engine.speak(text, TextToSpeech.QUEUE_ADD, null, App.TAG) == TextToSpeech.SUCCESS;
+                    && engine.speak(text, TextToSpeech.QUEUE_ADD, null, id) == TextToSpeech.SUCCESS;
         } catch (RuntimeException error) {
             Log.w(App.TAG, "The speech engine failed", error);
             return false;
@@ -116,6 +132,24 @@ final class Speech {
         engine = null;
         if (previous != null) {
             previous.shutdown();
+        }
+    }
+
+    private final class Progress extends UtteranceProgressListener {
+        @Override
+        public void onStart(String id) {
+            awake.hold(AWAKE_MS);
+        }
+
+        @Override
+        public void onDone(String id) {
+            end(id);
+        }
+
+        @Override
+        @SuppressWarnings("deprecation") // Still abstract, and its replacement calls it.
+        public void onError(String id) {
+            end(id);
         }
     }
 }

@@ -4,13 +4,17 @@ import android.app.Activity;
 import android.content.Intent;
 import android.content.pm.PackageInfo;
 import android.net.Uri;
+import android.os.Build;
 import android.os.Bundle;
 import android.os.SystemClock;
+import android.print.PrintJob;
+import android.print.PrintJobInfo;
+import android.print.PrintManager;
 import android.util.Log;
+import android.view.Window;
 import android.view.WindowManager;
 import android.webkit.WebSettings;
 import android.webkit.WebView;
-import android.widget.Toast;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -22,14 +26,26 @@ public final class WalletActivity extends Activity {
     private static final String STORE = "https://play.google.com/store/apps/details?id=";
     private static final String DEFAULT_WEBVIEW = "com.google.android.webview";
     private static final long CRASH_LOOP_MS = 10_000;
+    /** After this long out of sight the page is closed, because the service would keep it in memory for ever. */
+    private static final long HIDDEN_MS_MAX = 300_000;
 
     final Prompts prompts = new Prompts(this);
 
+    private final Runnable releasePage = new Runnable() {
+        @Override
+        public void run() {
+            releasePageIfStale();
+        }
+    };
     private App app;
     private WalletFrame frame;
     private WalletClient client;
+    private PrintJob printJob;
     private boolean resumed;
+    private boolean offering;
+    private TagReader.Role role = TagReader.Role.NONE;
     private long reloadAllowedAt;
+    private long hiddenAt;
 
     @Override
     protected void onCreate(Bundle state) {
@@ -38,6 +54,7 @@ public final class WalletActivity extends Activity {
         resetWindow();
         frame = new WalletFrame(this);
         setContentView(frame);
+        hideOverlays();
         // Android replays the original intent on recreation and from Recents; a request must not open twice.
         if (state == null && (getIntent().getFlags() & Intent.FLAG_ACTIVITY_LAUNCHED_FROM_HISTORY) == 0) {
             receive(getIntent());
@@ -54,6 +71,7 @@ public final class WalletActivity extends Activity {
     protected void onStart() {
         super.onStart();
         app.visibleWallet = this;
+        forgetHidden();
         if (client == null) {
             open(app.links.home());
         } else {
@@ -68,7 +86,7 @@ public final class WalletActivity extends Activity {
         resumed = true;
         MeshService.start(this);
         app.node.refresh();
-        TagReader.setEnabled(this, true);
+        updateNfc();
     }
 
     @Override
@@ -77,14 +95,14 @@ public final class WalletActivity extends Activity {
         // Quick Settings switch radios without pausing the activity.
         if (focused && resumed) {
             app.node.refresh();
-            TagReader.setEnabled(this, true);
+            updateNfc();
         }
     }
 
     @Override
     protected void onPause() {
         resumed = false;
-        TagReader.setEnabled(this, false);
+        updateNfc();
         super.onPause();
     }
 
@@ -96,14 +114,26 @@ public final class WalletActivity extends Activity {
         if (client != null) {
             client.view.onPause();
         }
+        app.hiddenWallet = this;
+        hiddenAt = SystemClock.elapsedRealtime();
+        App.MAIN.postDelayed(releasePage, HIDDEN_MS_MAX);
         app.node.refresh();
         super.onStop();
     }
 
     @Override
     protected void onDestroy() {
+        forgetHidden();
         closePage();
         super.onDestroy();
+    }
+
+    @Override
+    public void onTrimMemory(int level) {
+        super.onTrimMemory(level);
+        if (level >= TRIM_MEMORY_RUNNING_CRITICAL && level != TRIM_MEMORY_UI_HIDDEN) {
+            releaseHiddenPage();
+        }
     }
 
     @Override
@@ -140,7 +170,7 @@ public final class WalletActivity extends Activity {
     /** Hands the wallet a text from a tag or from another app. */
     void onScanned(String text) {
         if (text.length() > Links.MAX_LENGTH) {
-            toast(R.string.link_refused);
+            showNotice(R.string.link_refused);
             return;
         }
         if (client == null) {
@@ -157,14 +187,32 @@ public final class WalletActivity extends Activity {
         getWindow().clearFlags(WindowManager.LayoutParams.FLAG_KEEP_SCREEN_ON);
     }
 
-    void toast(int message) {
-        Toast.makeText(this, message, Toast.LENGTH_LONG).show();
+    void showNotice(int message, Object... arguments) {
+        frame.showNotice(getString(message, arguments));
+    }
+
+    /** Says whether the page offers a code by NFC. */
+    void setOffering(boolean offering) {
+        this.offering = offering;
+        updateNfc();
+    }
+
+    void print(WebView view) {
+        String job = getTitle().toString();
+        printJob = getSystemService(PrintManager.class).print(job, view.createPrintDocumentAdapter(job), null);
+    }
+
+    /** Also called by alarms, because the timer that {@link #onStop} sets stands still while the phone sleeps. */
+    void releasePageIfStale() {
+        if (SystemClock.elapsedRealtime() - hiddenAt >= HIDDEN_MS_MAX) {
+            releaseHiddenPage();
+        }
     }
 
     void openElsewhere(Uri uri) {
         Intent intent = new Intent(Intent.ACTION_VIEW, uri).addCategory(Intent.CATEGORY_BROWSABLE);
         if (!prompts.launch(intent.addFlags(Intent.FLAG_ACTIVITY_NEW_TASK))) {
-            toast(R.string.no_app);
+            showNotice(R.string.no_app);
         }
     }
 
@@ -188,18 +236,52 @@ public final class WalletActivity extends Activity {
         }
     }
 
+    /** The page opens again in {@link #onStart}. */
+    private void releaseHiddenPage() {
+        // Until a job is queued, the print dialog draws its pages from the WebView.
+        boolean isPrinting = printJob != null && printJob.getInfo().getState() == PrintJobInfo.STATE_CREATED;
+        if (app.hiddenWallet == this && !prompts.isWaiting() && !isPrinting) {
+            closePage();
+        }
+    }
+
+    private void forgetHidden() {
+        App.MAIN.removeCallbacks(releasePage);
+        if (app.hiddenWallet == this) {
+            app.hiddenWallet = null;
+        }
+    }
+
+    private void updateNfc() {
+        TagReader.Role previous = role;
+        role = !resumed ? TagReader.Role.NONE : offering ? TagReader.Role.CARD : TagReader.Role.READER;
+        TagReader.changeRole(this, previous, role);
+    }
+
+    /** From Android 12, other apps' overlays disappear instead of blocking the wallet's touches. */
+    private void hideOverlays() {
+        if (Build.VERSION.SDK_INT < App.ANDROID_12) {
+            return;
+        }
+        try {
+            Window.class.getMethod("setHideOverlayWindows", boolean.class).invoke(getWindow(), true);
+        } catch (ReflectiveOperationException error) {
+            Log.w(App.TAG, "Cannot hide overlays", error);
+        }
+    }
+
     private void receive(Intent intent) {
         if (Intent.ACTION_VIEW.equals(intent.getAction())) {
             String url = app.links.toWalletUrl(intent.getDataString());
             if (url == null) {
-                toast(R.string.link_refused);
+                showNotice(R.string.link_refused);
             } else {
                 open(url);
             }
         } else if (Intent.ACTION_SEND.equals(intent.getAction())) {
             CharSequence text = sharedText(intent);
             if (text == null) {
-                toast(R.string.link_refused);
+                showNotice(R.string.link_refused);
             } else {
                 onScanned(text.toString());
             }
@@ -240,7 +322,7 @@ public final class WalletActivity extends Activity {
             return;
         }
         client = new WalletClient(this, view);
-        frame.addView(view);
+        frame.setContent(view);
         view.requestFocus();
         view.loadUrl(url);
     }
@@ -258,7 +340,7 @@ public final class WalletActivity extends Activity {
     }
 
     private void closePage() {
-        frame.removeAllViews();
+        frame.setContent(null);
         if (client != null) {
             client.destroy();
             client = null;

@@ -10,6 +10,7 @@ import android.net.Uri;
 import android.view.WindowManager;
 import android.webkit.ConsoleMessage;
 import android.webkit.GeolocationPermissions;
+import android.webkit.JsPromptResult;
 import android.webkit.JsResult;
 import android.webkit.PermissionRequest;
 import android.webkit.ValueCallback;
@@ -21,6 +22,9 @@ import java.util.Set;
 
 /** Gives pages of the bank's origin the camera, the position, a file chooser and confirmation dialogs. */
 final class WalletChrome extends WebChromeClient {
+    /** The prompt by which webview-patches.js asks to print. */
+    private static final String PRINT = "hundi:print";
+
     private final WalletActivity activity;
     private final WalletClient client;
     private final Links links;
@@ -121,6 +125,16 @@ final class WalletChrome extends WebChromeClient {
         dialog.getWindow().addFlags(WindowManager.LayoutParams.FLAG_SECURE);
         dialog.show();
         dialog.getButton(DialogInterface.BUTTON_POSITIVE).setFilterTouchesWhenObscured(true);
+        return true;
+    }
+
+    /** A WebView ignores print(), and the customer portal has no message port. No page uses other prompts. */
+    @Override
+    public boolean onJsPrompt(WebView view, String url, String message, String initial, JsPromptResult result) {
+        result.cancel();
+        if (PRINT.equals(message) && links.isBank(url) && !client.isDestroyed()) {
+            activity.print(view);
+        }
         return true;
     }
 

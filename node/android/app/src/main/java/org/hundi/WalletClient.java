@@ -230,7 +230,7 @@ final class WalletClient extends WebViewClient {
     }
 
     private void leaveCounter() {
-        activity.toast(R.string.bank_unreachable);
+        activity.showNotice(R.string.bank_unreachable);
         view.loadUrl(app.links.home());
     }
 

@@ -73,7 +73,7 @@ final class Advertiser implements Closeable {
                 .setInterval(fast ? AdvertisingSetParameters.INTERVAL_LOW : AdvertisingSetParameters.INTERVAL_HIGH)
                 .build();
         active = new ActiveSet(system);
-        restartIn(CALLBACK_TIMEOUT_MS);
+        awaitCallback();
         try {
             system.startAdvertisingSet(parameters, toData(wanted), null, null, null, active);
         } catch (IllegalArgumentException error) {
@@ -84,14 +84,20 @@ final class Advertiser implements Closeable {
     private void retry(String cause) {
         Log.w(Radio.TAG, "cannot advertise: " + cause);
         close();
-        restartIn(backoff.nextMs());
-    }
-
-    private void restartIn(long delayMs) {
-        restart = station.schedule(delayMs, new Runnable() {
+        station.report(Frame.ADVERTISED, 0, 0, 0, Frame.EMPTY);
+        restart = station.schedule(backoff.nextMs(), new Runnable() {
             @Override
             public void run() {
                 start();
+            }
+        });
+    }
+
+    private void awaitCallback() {
+        restart = station.schedule(CALLBACK_TIMEOUT_MS, new Runnable() {
+            @Override
+            public void run() {
+                retry("no callback");
             }
         });
     }
@@ -124,7 +130,7 @@ final class Advertiser implements Closeable {
                 submitted = wanted;
                 idleSet.setAdvertisingData(toData(wanted));
                 idleSet = null;
-                restartIn(CALLBACK_TIMEOUT_MS);
+                awaitCallback();
             }
         }
 
@@ -147,6 +153,7 @@ final class Advertiser implements Closeable {
                     }
                     Station.cancel(restart);
                     backoff.reset();
+                    station.report(Frame.ADVERTISED, 0, 0, 1, Frame.EMPTY);
                     idleSet = set;
                     update();
                 }

@@ -4,7 +4,6 @@ import android.bluetooth.BluetoothAdapter;
 import android.bluetooth.BluetoothManager;
 import android.content.Context;
 import android.content.pm.PackageManager;
-import android.location.LocationManager;
 import android.os.Build;
 import android.util.Log;
 
@@ -14,7 +13,6 @@ final class Availability {
     static final int SWITCHED_OFF = 0;
     static final int PERMISSION_DENIED = 1;
     static final int UNSUPPORTED = 2;
-    static final int LOCATION_OFF = 3;
     static final int FAILED = 4;
 
     /** Before Android 12, scanning counts as access to the location. */
@@ -45,10 +43,7 @@ final class Availability {
                     return PERMISSION_DENIED;
                 }
             }
-            if (!adapter.isEnabled()) {
-                return SWITCHED_OFF;
-            }
-            return Build.VERSION.SDK_INT >= ANDROID_12 || isLocationOn(context) ? AVAILABLE : LOCATION_OFF;
+            return adapter.isEnabled() ? AVAILABLE : SWITCHED_OFF;
         } catch (RuntimeException error) {
             Log.w(Radio.TAG, "cannot query the adapter", error);
             return reasonFor(error);
@@ -57,10 +52,5 @@ final class Availability {
 
     static int reasonFor(Exception error) {
         return error instanceof SecurityException ? PERMISSION_DENIED : FAILED;
-    }
-
-    private static boolean isLocationOn(Context context) {
-        LocationManager location = context.getSystemService(LocationManager.class);
-        return location == null || location.isLocationEnabled();
     }
 }

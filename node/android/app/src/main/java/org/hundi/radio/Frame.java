@@ -18,6 +18,7 @@ final class Frame {
     static final char SENT = 't';
     static final char DISCONNECTED = 'd';
     static final char SCAN_LOST = 'l';
+    static final char ADVERTISED = 'a';
 
     // Commands.
     static final char ADVERTISE = 'A';
@@ -34,6 +35,8 @@ final class Frame {
     static final int FLAG_FAST = 1;
     /** In the number of ADVERTISE. */
     static final int FLAG_NEW_ADDRESS = 2;
+    /** In the number of SCAN. */
+    static final int FLAG_FILTERED = 2;
     /** The connection field of a CONNECT that must not use L2CAP. */
     static final long GATT_ONLY = 1;
     static final byte[] EMPTY = {};

@@ -1,11 +1,13 @@
 package org.hundi.radio;
 
+import android.bluetooth.BluetoothManager;
 import android.content.Context;
 import android.os.SystemClock;
 import android.util.Log;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import org.hundi.Awake;
 import org.hundi.Native;
 
 /**
@@ -21,11 +23,14 @@ public final class Radio {
     private static final long STABLE_MS = 60_000;
     /** After this many failures in a row, the radio does without an L2CAP listener. */
     private static final int LISTENER_FAILURES_MAX = 2;
+    /** Time after the last scan or connection for the node to act on it, and for the advertisement to change. */
+    private static final long LINGER_MS = 250;
 
     private static Radio instance;
 
     final Context context;
-    final WakeTimer wake;
+    /** Held during scans and connections, because the timers that end them stop in deep sleep. */
+    final Awake wake;
     final ScanQuota scanQuota = new ScanQuota();
     final ScheduledThreadPoolExecutor loop = new ScheduledThreadPoolExecutor(1);
 
@@ -47,7 +52,7 @@ public final class Radio {
 
     private Radio(Context context) {
         this.context = context;
-        wake = new WakeTimer(context);
+        wake = new Awake(context, "hundi:radio");
         loop.setRemoveOnCancelPolicy(true);
     }
 
@@ -66,7 +71,17 @@ public final class Radio {
         return Availability.permissions();
     }
 
-    /** Checks the adapter, the permissions and the location switch, and starts or stops accordingly. */
+    /** Returns whether the owner has switched Bluetooth on. */
+    public static boolean isSwitchedOn(Context context) {
+        BluetoothManager manager = context.getSystemService(BluetoothManager.class);
+        try {
+            return manager != null && manager.getAdapter() != null && manager.getAdapter().isEnabled();
+        } catch (SecurityException error) {
+            return false;
+        }
+    }
+
+    /** Checks the adapter and the permissions, and starts or stops accordingly. */
     public void refresh() {
         loop.execute(update);
     }
@@ -94,6 +109,13 @@ public final class Radio {
 
     long nextConnectionId() {
         return ++lastConnection;
+    }
+
+    /** Lets the phone sleep if nothing is in progress. */
+    void releaseIfIdle() {
+        if (station == null || station.isIdle()) {
+            wake.releaseIn(LINGER_MS);
+        }
     }
 
     void onReady(int psm) {
@@ -144,6 +166,7 @@ public final class Radio {
             station.close();
             station = null;
         }
+        releaseIfIdle();
         if (reason != reportedReason) {
             reportedReason = reason;
             Frame.report(Frame.OFF, 0, 0, reason, Frame.EMPTY);
@@ -175,6 +198,7 @@ public final class Radio {
                         info = command.bytes;
                     } else if (station != null) {
                         station.execute(command);
+                        releaseIfIdle();
                     }
                 } catch (RuntimeException error) {
                     onFailed(error);

@@ -7,11 +7,11 @@ import android.bluetooth.le.ScanFilter;
 import android.bluetooth.le.ScanResult;
 import android.bluetooth.le.ScanSettings;
 import android.os.ParcelUuid;
+import android.os.PowerManager;
 import android.util.Log;
 import java.io.Closeable;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -32,10 +32,16 @@ final class Scanner implements Closeable {
     /** Least recently seen first. Only the object from a scan result knows whether its address is random. */
     private final Map<Long, BluetoothDevice> devices = new LinkedHashMap<>();
     private ActiveScan active;
+    /** Null unless a scan has been asked for. */
     private Future<?> pendingStart;
 
     Scanner(Station station) {
         this.station = station;
+    }
+
+    /** Whether a scan is running, or waits for the quota. */
+    boolean isActive() {
+        return pendingStart != null;
     }
 
     /** Returns a recently sighted device, or null. */
@@ -45,13 +51,17 @@ final class Scanner implements Closeable {
 
     /**
      * @param search whether a payer is waiting
+     * @param filtered whether a mesh scan uses filters even with the screen on. Some chips mishandle them, but
+     *     Android pauses a scan without filters while the screen is off.
      * @param session the payee's session UUID. A search without one is unfiltered and pauses with the screen: the node
      *     uses the last start of its quota that way, so that one scan serves several payments.
      */
-    void scan(boolean search, byte[] session) {
+    void scan(boolean search, boolean filtered, byte[] session) {
         station.radio.wake.hold(search ? SEARCH_AWAKE_MS : MESH_AWAKE_MS);
         close();
-        final List<ScanFilter> filters = search && session.length == 0 ? null : filters(session);
+        boolean screenOn = station.radio.context.getSystemService(PowerManager.class).isInteractive();
+        boolean unfiltered = search ? session.length == 0 : screenOn && !filtered;
+        final List<ScanFilter> filters = unfiltered ? null : filters(session);
         pendingStart = station.schedule(station.radio.scanQuota.delayMs(), new Runnable() {
             @Override
             public void run() {
@@ -63,6 +73,7 @@ final class Scanner implements Closeable {
     @Override
     public void close() {
         Station.cancel(pendingStart);
+        pendingStart = null;
         ActiveScan stopped = active;
         active = null;
         if (stopped != null) {

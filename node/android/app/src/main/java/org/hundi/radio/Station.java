@@ -53,6 +53,10 @@ final class Station {
         return ready;
     }
 
+    boolean isIdle() {
+        return !scanner.isActive() && attempts.isEmpty() && connections.isEmpty();
+    }
+
     void execute(Frame command) {
         if (!ready) {
             return; // The command was meant for the previous station.
@@ -66,7 +70,7 @@ final class Station {
                 advertiser.close();
                 break;
             case Frame.SCAN:
-                scanner.scan(command.has(Frame.FLAG_FAST), command.bytes);
+                scanner.scan(command.has(Frame.FLAG_FAST), command.has(Frame.FLAG_FILTERED), command.bytes);
                 break;
             case Frame.STOP_SCAN:
                 scanner.close();
@@ -121,6 +125,7 @@ final class Station {
                 try {
                     if (!closed) {
                         task.run();
+                        radio.releaseIfIdle();
                     }
                 } catch (RuntimeException error) {
                     radio.onFailed(error);

@@ -1,0 +1,116 @@
+//! The rounds for which an alarm wakes a closed wallet. Java holds a wake lock until one returns.
+
+use crate::app::lock;
+use crate::background;
+use crate::device::Device;
+use crate::node::Node;
+use crate::notifications::Preferences;
+use crate::platform::Facts;
+use crate::schedule::{Situation, Work};
+use hundi_node::daemon::Peer;
+use hundi_node::engine::control::UplinkDemand;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::{Instant, sleep, timeout};
+
+/// The longest that an alarm keeps the phone awake.
+pub(crate) const ROUND_MAX: Duration = Duration::from_secs(25);
+/// Seconds to the next alarm before joining, and in case a round never ends.
+const FALLBACK_S: u64 = 30 * 60;
+/// Interval of the check for the end of a round.
+const STEP: Duration = Duration::from_millis(100);
+/// Time for the uplink, which checks once a second, to begin a connection that is due.
+const UPLINK_WAIT: Duration = Duration::from_millis(1_200);
+/// Time for neighbours on Wi-Fi to connect. A Bluetooth scan takes as long.
+const WIFI_WAIT: Duration = Duration::from_secs(4);
+
+pub(crate) async fn work(device: &Device) -> Work {
+    let now = device.daemon.clock().now_s();
+    let work = device.daemon.ask(move |engine, _| Work {
+        has_own: engine.uplink_demand(now).is_some_and(|it| it != UplinkDemand::Others),
+        entries: engine.replica().entries_len(),
+    });
+    work.await.unwrap_or_default()
+}
+
+async fn situation(node: &Node, device: &Device, facts: &Facts) -> Situation {
+    Situation {
+        work: work(device).await,
+        carry: Preferences::load(&node.settings.dir).carry,
+        is_charging: facts.charging,
+        saves_battery: facts.battery_saver,
+        is_wallet_open: facts.foreground,
+        has_internet: facts.has_internet(),
+        saves_data: device.bank.saves_data(),
+    }
+}
+
+/// Brings the schedule up to date, and returns the seconds until the next alarm.
+pub(crate) async fn plan(node: &Node, device: Option<&Device>, facts: &Facts) -> u64 {
+    let Some(device) = device else { return FALLBACK_S };
+    let situation = situation(node, device, facts).await;
+    let mut schedule = lock(&node.schedule);
+    schedule.observe(facts.uptime_s, facts.awake_ms, situation);
+    if facts.in_round { FALLBACK_S } else { schedule.wake_in_s() }
+}
+
+/// Runs one round. Returns the seconds until the next alarm.
+pub(crate) async fn run(node: &Arc<Node>) -> u64 {
+    let Ok(Some(device)) = node.device().await else { return FALLBACK_S };
+    if !node.facts().foreground {
+        let is_mesh_round = lock(&node.schedule).begin_round();
+        drop(timeout(ROUND_MAX, round(node, &device, is_mesh_round)).await);
+        let has_reached_bank = device.bank.is_online() || device.bank.is_resting();
+        lock(&node.schedule).end_round(is_mesh_round, has_reached_bank);
+        if !has_reached_bank {
+            lock(&node.shared.facts).proven_network = None;
+        }
+    }
+    lock(&node.schedule).wake_in_s()
+}
+
+async fn round(node: &Node, device: &Device, is_mesh_round: bool) {
+    let (started, facts, bank) = (Instant::now(), node.facts(), &device.bank);
+    if is_mesh_round && facts.can_scan() {
+        node.shared.radio.wake();
+    }
+    if is_mesh_round && facts.has_wifi() {
+        device.daemon.transport().query_neighbours();
+    }
+    bank.resume();
+    // A resting link connects by itself when it is due.
+    if facts.has_internet() && !bank.is_online() && !bank.is_resting() && !bank.is_connecting() {
+        bank.reconnect();
+    }
+    let mut has_polled = false;
+    loop {
+        sleep(STEP).await;
+        if bank.is_online() && !has_polled {
+            background::poll_bank(node, device, started).await;
+            background::poll_family(node, device, None).await;
+            has_polled = true;
+        }
+        let awaits_bank = if bank.is_online() {
+            !has_polled || !is_done_with_bank(device).await
+        } else {
+            let may_begin = !has_polled && started.elapsed() < UPLINK_WAIT;
+            facts.has_internet() && (bank.is_connecting() || may_begin)
+        };
+        let awaits_wifi = is_mesh_round && facts.has_wifi() && started.elapsed() < WIFI_WAIT;
+        let is_syncing = device.daemon.ask(|engine, _| engine.peers().iter().any(|it| it.syncing));
+        let is_syncing = is_syncing.await == Ok(true);
+        if !(awaits_bank || awaits_wifi || is_syncing || node.shared.radio.is_busy()) {
+            return;
+        }
+    }
+}
+
+/// Whether an open link has synchronised, and is not about to rest: one that is still open when
+/// the phone sleeps would connect again in the next round.
+async fn is_done_with_bank(device: &Device) -> bool {
+    let now = device.daemon.clock().now_s();
+    let demand = device.daemon.ask(move |engine, _| engine.uplink_demand(now)).await;
+    let stays_open = !device.bank.saves_data() || demand == Ok(Some(UplinkDemand::Request));
+    let peers = device.daemon.peers().await.unwrap_or_default();
+    stays_open && peers.iter().any(|it| it.address == Peer::BANK && it.in_sync.is_some())
+}

@@ -1,0 +1,302 @@
+//! Decides when a closed wallet wakes for its next round, within a daily budget of awake time.
+//!
+//! Pure: times are seconds since boot, including sleep, and come from the caller.
+
+use serde::{Deserialize, Serialize};
+
+/// The first pause while payments wait. It doubles with each mesh round that brings nothing new.
+const PAUSE_MIN_S: u64 = 60;
+/// The longest such pause, and the pause of a phone that has nothing to pass on.
+const PAUSE_MAX_S: u64 = 15 * 60;
+/// The pause between polls of a bank whose link stays open.
+const POLL_S: u64 = 5 * 60;
+/// The pause of a phone that carries nothing. A link that saves data connects as often.
+const HEARTBEAT_S: u64 = 30 * 60;
+/// Seconds of elapsed time that earn one second awake: 20 minutes a day.
+const SECONDS_PER_AWAKE_SECOND: u64 = 72;
+/// The most awake time that can be saved up.
+const CREDIT_MS_MAX: i64 = 3 * 60_000;
+/// The most that can be owed, and the longest that a debt delays a round. Neighbours who connect
+/// use the budget too, and must not be able to prevent the phone's own rounds.
+const DEBT_MS_MAX: i64 = 40_000;
+const DELAY_MAX_S: u64 = DEBT_MS_MAX.unsigned_abs() * SECONDS_PER_AWAKE_SECOND / 1_000;
+/// Rounds in a row that fail to reach the bank, after which it is no longer polled.
+const FAILED_ROUNDS_MAX: u32 = 2;
+
+/// When the phone looks for neighbours on behalf of others, while its wallet is closed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Carry {
+    #[default]
+    Always,
+    Charging,
+    Never,
+}
+
+/// The payments that wait on this phone.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Work {
+    /// The bank has not been offered one of the owner's payments, or a sale awaits its payment.
+    pub(crate) has_own: bool,
+    /// Unsettled entries of any author.
+    pub(crate) entries: usize,
+}
+
+/// What the schedule depends on, besides time.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Situation {
+    pub(crate) work: Work,
+    pub(crate) carry: Carry,
+    pub(crate) is_charging: bool,
+    pub(crate) saves_battery: bool,
+    pub(crate) is_wallet_open: bool,
+    pub(crate) has_internet: bool,
+    /// The link to the bank closes when it is idle.
+    pub(crate) saves_data: bool,
+}
+
+impl Situation {
+    pub(crate) fn carries(&self) -> bool {
+        let is_chosen =
+            self.carry == Carry::Always || self.carry == Carry::Charging && self.is_charging;
+        is_chosen && !self.saves_battery
+    }
+
+    fn has_work(&self) -> bool {
+        self.work.has_own || self.carries() && self.work.entries > 0
+    }
+}
+
+pub(crate) struct Schedule {
+    now_s: u64,
+    /// How long the app's wake locks had been held at `now_s`.
+    awake_ms: u64,
+    credit_ms: i64,
+    situation: Situation,
+    pause_s: u64,
+    /// When the last round ended, and the last one that looked for neighbours.
+    round_s: u64,
+    mesh_round_s: u64,
+    /// A round is due at once.
+    is_urgent: bool,
+    /// Set from the end of a round until the next observation: whether it looked for neighbours.
+    ended: Option<bool>,
+    failed_rounds: u32,
+}
+
+impl Default for Schedule {
+    fn default() -> Self {
+        Self {
+            now_s: 0,
+            awake_ms: 0,
+            credit_ms: CREDIT_MS_MAX,
+            situation: Situation::default(),
+            pause_s: PAUSE_MIN_S,
+            round_s: 0,
+            mesh_round_s: 0,
+            is_urgent: true,
+            ended: None,
+            failed_rounds: 0,
+        }
+    }
+}
+
+impl Schedule {
+    /// Takes the current state. `awake_ms` is the total for which wake locks have been held.
+    pub(crate) fn observe(&mut self, now_s: u64, awake_ms: u64, situation: Situation) {
+        let before = std::mem::replace(&mut self.situation, situation);
+        let earned_ms = now_s.saturating_sub(self.now_s) * 1_000 / SECONDS_PER_AWAKE_SECOND;
+        // An open wallet keeps the screen on anyway, and a charger spares the battery.
+        let spent_ms = if before.is_wallet_open || before.is_charging {
+            0
+        } else {
+            awake_ms.saturating_sub(self.awake_ms)
+        };
+        let credit_ms = self.credit_ms.saturating_add_unsigned(earned_ms).min(CREDIT_MS_MAX);
+        self.credit_ms = credit_ms.saturating_sub_unsigned(spent_ms).max(-DEBT_MS_MAX);
+        (self.now_s, self.awake_ms) = (now_s, awake_ms);
+
+        // Pauses begin when a round has ended, rounded up, or a resting link would not be due yet.
+        if let Some(was_mesh_round) = self.ended.take() {
+            self.round_s = now_s + 1;
+            self.mesh_round_s = if was_mesh_round { self.round_s } else { self.mesh_round_s };
+        }
+        if situation.is_wallet_open || before.is_wallet_open {
+            (self.round_s, self.mesh_round_s) = (now_s, now_s);
+            (self.pause_s, self.is_urgent) = (PAUSE_MIN_S, false);
+        } else if situation.work.entries > before.work.entries {
+            // A round that is due sooner keeps its time.
+            self.mesh_round_s = now_s.min(self.mesh_round_s + self.pause_s - PAUSE_MIN_S);
+            self.pause_s = PAUSE_MIN_S;
+        }
+        if situation.has_internet && !before.has_internet {
+            (self.is_urgent, self.failed_rounds) = (self.is_urgent || situation.has_work(), 0);
+        }
+    }
+
+    /// Seconds from the last observation to the next round; at least one.
+    pub(crate) fn wake_in_s(&self) -> u64 {
+        if self.situation.is_wallet_open {
+            return PAUSE_MAX_S;
+        }
+        let debt_s = self.credit_ms.min(0).unsigned_abs() * SECONDS_PER_AWAKE_SECOND / 1_000;
+        let affordable_s = (self.now_s + debt_s).min(self.round_s + DELAY_MAX_S);
+        self.due_s().max(affordable_s).saturating_sub(self.now_s).max(1)
+    }
+
+    /// Begins a round, and returns whether it looks for neighbours. A round between two of those
+    /// only contacts the bank.
+    pub(crate) fn begin_round(&mut self) -> bool {
+        let is_unplanned = self.now_s < self.due_s();
+        let is_due = is_unplanned || self.mesh_due_s().is_some_and(|due_s| self.now_s >= due_s);
+        (self.round_s, self.is_urgent) = (self.now_s, false);
+        if is_due {
+            (self.mesh_round_s, self.pause_s) = (self.now_s, (2 * self.pause_s).min(PAUSE_MAX_S));
+        }
+        is_due
+    }
+
+    pub(crate) fn end_round(&mut self, was_mesh_round: bool, has_reached_bank: bool) {
+        self.ended = Some(was_mesh_round);
+        self.failed_rounds =
+            if has_reached_bank { 0 } else { self.failed_rounds.saturating_add(1) };
+    }
+
+    fn mesh_due_s(&self) -> Option<u64> {
+        let pause_s = if self.situation.has_work() { self.pause_s } else { PAUSE_MAX_S };
+        (self.situation.has_work() || self.situation.carries())
+            .then_some(self.mesh_round_s + pause_s)
+    }
+
+    fn due_s(&self) -> u64 {
+        let Situation { has_internet, saves_data, saves_battery, .. } = self.situation;
+        let polls =
+            has_internet && !saves_data && !saves_battery && self.failed_rounds < FAILED_ROUNDS_MAX;
+        let due_s = self.round_s + if polls { POLL_S } else { HEARTBEAT_S };
+        if self.is_urgent { 0 } else { self.mesh_due_s().map_or(due_s, |mesh_s| mesh_s.min(due_s)) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rounds::ROUND_MAX;
+    use proptest::prelude::*;
+
+    const DAY_S: u64 = 86_400;
+    const CARRYING: Situation = Situation {
+        work: Work { has_own: false, entries: 1 },
+        carry: Carry::Always,
+        is_charging: false,
+        saves_battery: false,
+        is_wallet_open: false,
+        has_internet: false,
+        saves_data: false,
+    };
+
+    /// A schedule whose wallet has just been closed.
+    fn closed(situation: Situation) -> Schedule {
+        let mut schedule = Schedule::default();
+        schedule.observe(0, 0, Situation { is_wallet_open: true, ..situation });
+        schedule.observe(0, 0, situation);
+        schedule
+    }
+
+    /// The minutes before each of the next rounds, negative if it only contacts the bank.
+    fn pauses<const N: usize>(schedule: &mut Schedule) -> [i64; N] {
+        [(); N].map(|()| {
+            let pause_s = schedule.wake_in_s();
+            schedule.observe(schedule.now_s + pause_s, schedule.awake_ms, schedule.situation);
+            pause_s.cast_signed() / if schedule.begin_round() { 60 } else { -60 }
+        })
+    }
+
+    #[test]
+    fn rounds_back_off_until_a_new_payment_arrives() {
+        let mut schedule = closed(CARRYING);
+        assert_eq!(pauses(&mut schedule), [1, 2, 4, 8, 15, 15]);
+        let more = Situation { work: Work { has_own: false, entries: 2 }, ..CARRYING };
+        schedule.observe(schedule.now_s + 100, 0, more);
+        assert_eq!(pauses(&mut schedule), [1, 2]);
+    }
+
+    #[test]
+    fn a_connected_phone_polls_between_scans() {
+        let idle = Situation { work: Work::default(), has_internet: true, ..CARRYING };
+        assert_eq!(pauses(&mut closed(idle)), [-5, -5, 5, -5]);
+        let mut unreachable = closed(idle);
+        (0..FAILED_ROUNDS_MAX).for_each(|_| unreachable.end_round(false, false));
+        assert_eq!(pauses(&mut unreachable), [15, 15]);
+        assert_eq!(pauses(&mut closed(Situation { saves_battery: true, ..idle })), [-30, -30]);
+    }
+
+    #[test]
+    fn the_owner_and_battery_saver_stop_carrying_but_not_own_payments() {
+        let charging = Situation { carry: Carry::Charging, ..CARRYING };
+        assert_eq!(pauses(&mut closed(Situation { is_charging: true, ..charging })), [1, 2]);
+        let never = Situation { carry: Carry::Never, is_charging: true, ..CARRYING };
+        for paused in [charging, never, Situation { saves_battery: true, ..CARRYING }] {
+            assert_eq!(pauses(&mut closed(paused)), [-30, -30]);
+            let own = Situation { work: Work { has_own: true, entries: 1 }, ..paused };
+            assert_eq!(pauses(&mut closed(own)), [1, 2]);
+        }
+    }
+
+    #[test]
+    fn a_returning_network_starts_a_round_only_for_waiting_payments() {
+        for (work, wake_in_s) in [(CARRYING.work, 1), (Work::default(), 290)] {
+            let mut schedule = closed(Situation { work, ..CARRYING });
+            schedule.observe(10, 0, Situation { work, has_internet: true, ..CARRYING });
+            assert_eq!(schedule.wake_in_s(), wake_in_s);
+        }
+    }
+
+    #[test]
+    fn busy_neighbours_cannot_postpone_a_round_for_ever() {
+        for (awake_ms, step_s, round_at_s) in [(0, 20, 60), (200_000, 40, DELAY_MAX_S)] {
+            let mut schedule = closed(CARRYING);
+            for step in 1..round_at_s / step_s {
+                let work = Work { has_own: false, entries: 1 + usize::try_from(step).unwrap() };
+                schedule.observe(
+                    step * step_s,
+                    2 * step * awake_ms,
+                    Situation { work, ..CARRYING },
+                );
+                assert_eq!(step * step_s + schedule.wake_in_s(), round_at_s);
+            }
+        }
+    }
+
+    #[test]
+    fn a_heartbeat_comes_after_a_resting_link_is_due() {
+        let mut schedule = closed(Situation { carry: Carry::Never, ..CARRYING });
+        assert_eq!(pauses(&mut schedule), [-30]);
+        schedule.end_round(false, true);
+        schedule.observe(schedule.now_s + 5, 5_000, schedule.situation);
+        assert!(schedule.wake_in_s() > 30 * 60);
+    }
+
+    proptest! {
+        /// Whatever happens between rounds, and however long each takes.
+        #[test]
+        fn a_day_of_rounds_takes_at_most_24_minutes(
+            steps in prop::collection::vec((any::<[bool; 4]>(), 0..4_usize, 1..=ROUND_MAX.as_secs()), 1..9),
+        ) {
+            let (mut schedule, mut now_s, mut awake_s) = (Schedule::default(), 0, 0);
+            for ([has_own, has_internet, saves_data, saves_battery], entries, round_s) in steps.into_iter().cycle() {
+                let work = Work { has_own, entries };
+                let situation = Situation { work, has_internet, saves_data, saves_battery, ..CARRYING };
+                schedule.observe(now_s, awake_s * 1_000, situation);
+                prop_assert!(schedule.wake_in_s() < 3_600);
+                now_s += schedule.wake_in_s();
+                if now_s >= DAY_S {
+                    break;
+                }
+                schedule.observe(now_s, awake_s * 1_000, situation);
+                schedule.begin_round();
+                (now_s, awake_s) = (now_s + round_s, awake_s + round_s);
+            }
+            prop_assert!(awake_s <= 24 * 60, "{awake_s} s");
+        }
+    }
+}
