@@ -156,6 +156,10 @@ for need; do
         python_tool bumble --no-deps -r testnet/ble/foreign/requirements.txt
         ;;
     android) bash node/android/tools/install.sh "$tools/android" ;;
+    robolectric)
+        packages maven gcc libc6-dev
+        tool robolectric "$(cat testnet/android/robolectric/{install.sh,pom.xml} | sha256sum)" bash testnet/android/robolectric/install.sh
+        ;;
     schemathesis) python_tool schemathesis "$SCHEMATHESIS" ;;
     kubernetes) python_tool kubernetes "$KUBERNETES_VALIDATE" ;;
     prometheus)

@@ -66,6 +66,10 @@ pub(crate) static NEEDS: &[Need] = &[
     need("android", "bash node/android/tools/install.sh", |tools| {
         on_path("aapt2") && tools.join("android/android.jar").is_file()
     }),
+    need("robolectric", "package maven, a JDK 21, and Robolectric from Maven Central", |tools| {
+        tools.join("robolectric/.versions").is_file()
+            && tools.join("robolectric/jdk/bin/java").is_file()
+    }),
     need("shell-tools", "packages curl, jq and python3", |_| {
         ["curl", "jq", "python3"].into_iter().all(on_path)
     }),

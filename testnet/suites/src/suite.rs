@@ -30,7 +30,8 @@ pub(crate) const SUITES: &[(&str, &str)] = &[
     ("api-fuzzing", "random requests from the OpenAPI files"),
     ("seeds", "new simulator seeds, drawn from the commit"),
     ("bluetooth", "payments over BlueZ in an emulated machine"),
-    ("android", "the Android app in desktop JVMs, and against BlueZ"),
+    ("android", "the Android app's radio and page in desktop JVMs, and against BlueZ"),
+    ("robolectric", "the whole Android app on API 29 and 36, with its coverage"),
     ("apk", "the signed Android app and its native imports"),
     ("compatibility", "the previous release's Rust API, and its programs beside ours"),
     ("doc", "rustdoc and doc tests"),
@@ -71,11 +72,17 @@ pub(crate) static CHECKS: &[Check] = &[
     check("bluetooth", "bluetooth", &["guest"], r#"bash testnet/ble/guest.sh foreign-test &&
         "$PROGRAMS/hundi-testnet" ble --json --payments 2 pay-gatt pay-l2cap refusal strangers-sync traveller foreign-gatt bank-settles"#),
     check("android", "android", &["jvm", "chromium", "page"], "cargo build --workspace --lib && python3 -B testnet/android/run.py test"),
+    check("android", "android-checklist", &["jvm", "chromium", "page"],
+        "cargo build --workspace --lib && python3 -B testnet/android/run.py checklist"),
     check("android", "android-bluez", &["jvm", "guest", "page"], "cargo build --workspace --lib && python3 -B testnet/android/run.py bluez"),
+    check("robolectric", "robolectric", &["android", "jvm", "robolectric", "namespaces", "postgres", "page"],
+        "cargo build --workspace --lib && python3 -B testnet/android/run.py app"),
     check("apk", "apk-arm64", &["android"], r#"bash node/android/tools/check.sh &&
         bash node/android/build.sh --abi arm64 --bank-url https://pay.example.org --debug-key --out "$PROGRAMS/apk""#),
     check("apk", "apk-armv7", &["android"],
         r#"bash node/android/build.sh --abi armv7 --bank-url https://pay.example.org --debug-key --out "$PROGRAMS/apk""#),
+    check("apk", "apk-x86_64", &["android"],
+        r#"bash node/android/build.sh --abi x86_64 --bank-url https://pay.example.org --debug-key --out "$PROGRAMS/apk""#),
     check("compatibility", "semver", &["semver-checks"], "bash testnet/compatibility/semver.sh"),
     check("doc", "doc", &[], r#"RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps && cargo test --workspace --doc"#),
     check("traces", "traces", &["rust-linters"], r#"set -- --workspace --features hundi-gateway/otel --test traces
