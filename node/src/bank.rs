@@ -167,9 +167,7 @@ impl BankLink {
         let jump = self.time.lock().unwrap_or_else(PoisonError::into_inner).advance(Reading::now());
         if jump == Some(Jump::ClockSet) {
             // The offset described the old setting. Trust the new one until the bank answers.
-            if let Err(problem) = self.membership.update(|stored| stored.clock_ahead_ms = 0) {
-                tracing::warn!(problem.detail, "cannot reset the clock offset");
-            }
+            self.membership.set_clock_offset(0, None);
             self.sync_now();
         }
         if jump.is_some() {

@@ -27,6 +27,7 @@ const FIXES = {
   "battery": "fix-settings",
   "battery-saver": "fix-settings",
   "stopped": "fix-settings",
+  "storage-full": "fix-settings",
   "notifications": "fix-allow",
   "wifi-off": "fix-settings",
   "nfc-off": "fix-on",

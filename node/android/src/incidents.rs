@@ -46,7 +46,7 @@ pub(crate) struct Incidents {
     late_start: Option<(u32, u64)>,
     /// The times of the exits that have been counted.
     exits_ms: Vec<u64>,
-    /// Whether the last exit left its source location, so that Android's record is a duplicate.
+    /// Whether a panic left its source location, so that Android's record is a duplicate.
     has_location: bool,
     /// When each problem that is shown last occurred, in Unix seconds.
     shown: BTreeMap<String, u32>,
@@ -65,7 +65,7 @@ impl Incidents {
         if let Ok(crashes) = fs::read(dir.join(CRASHES_FILE)) {
             for place in String::from_utf8_lossy(&crashes).lines() {
                 incidents.add_crash(place.to_owned(), now);
-                incidents.has_location = true;
+                incidents.has_location |= place.contains(".rs:");
             }
             if incidents.store(dir) {
                 drop(fs::remove_file(dir.join(CRASHES_FILE)));
@@ -74,9 +74,11 @@ impl Incidents {
         incidents
     }
 
-    /// Returns whether it succeeded. A full disk is reported elsewhere.
+    /// Returns whether it succeeded. If not, as on a full disk, the file is removed: its outdated
+    /// alarm would count as missed.
     pub(crate) fn store(&self, dir: &Path) -> bool {
-        replace_private(&dir.join(FILE), json!(self).to_string().as_bytes()).is_ok()
+        let stored = replace_private(&dir.join(FILE), json!(self).to_string().as_bytes());
+        stored.inspect_err(|_| drop(fs::remove_file(dir.join(FILE)))).is_ok()
     }
 
     /// Looks for a missed alarm and for new exits, and records the next alarm.

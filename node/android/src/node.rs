@@ -107,7 +107,10 @@ impl Node {
 
     /// The failures that are shown under Nearby.
     pub(crate) fn failures(&self) -> Vec<&'static str> {
-        [self.radio_failures(), self.incidents().problems(system_s())].concat()
+        let is_full =
+            disk::free_bytes(&self.settings.dir).is_some_and(|free| free < LOW_DISK_BYTES);
+        let storage = Vec::from_iter(is_full.then_some("storage-full"));
+        [storage, self.radio_failures(), self.incidents().problems(system_s())].concat()
     }
 
     pub(crate) fn facts(&self) -> Facts {

@@ -93,8 +93,7 @@ async fn round(node: &Node, device: &Device, is_mesh_round: bool) {
         let awaits_bank = if bank.is_online() {
             !has_polled || !is_done_with_bank(device).await
         } else {
-            let may_begin = !has_polled && started.elapsed() < UPLINK_WAIT;
-            facts.has_internet() && (bank.is_connecting() || may_begin)
+            facts.has_internet() && (bank.is_connecting() || started.elapsed() < UPLINK_WAIT)
         };
         let awaits_wifi = is_mesh_round && facts.has_wifi() && started.elapsed() < WIFI_WAIT;
         let is_syncing = device.daemon.ask(|engine, _| engine.peers().iter().any(|it| it.syncing));

@@ -174,9 +174,13 @@ impl<'a> Schedule<'a> {
     pub(super) async fn idle(&mut self) {
         while let Some(Reading { demand, idle_since_ms, sync_requests, .. }) = self.read().await {
             let now_ms = self.daemon.clock().now_ms();
-            let is_silent = idle_since_ms.is_some_and(|since| now_ms.abs_diff(since) >= LINGER_MS);
-            if is_silent && demand.is_none_or(|demand| demand == UplinkDemand::Others) {
-                self.served = Some((self.daemon.clock().now_s(), sync_requests));
+            if let Some(since_ms) =
+                idle_since_ms.filter(|since| now_ms.abs_diff(*since) >= LINGER_MS)
+                && demand.is_none_or(|demand| demand == UplinkDemand::Others)
+            {
+                // Not the present time: a link that the device has slept through has served nothing since.
+                self.served =
+                    Some((u32::try_from(since_ms / 1_000).unwrap_or(u32::MAX), sync_requests));
                 return;
             }
             self.pause().await;

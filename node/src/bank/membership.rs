@@ -190,10 +190,21 @@ impl Membership {
         if changed.is_none() && (stored_ms == 0 || self.stored().clock_setting.is_some()) {
             return Ok(());
         }
-        self.update(|stored| {
-            stored.clock_ahead_ms = changed.unwrap_or(stored_ms);
-            stored.clock_setting = Some(Setting::now());
-        })
+        self.set_clock_offset(changed.unwrap_or(stored_ms), Some(Setting::now()));
+        Ok(())
+    }
+
+    /// Applies an offset even if it cannot be stored: a full disk must not keep payments from the bank.
+    pub(super) fn set_clock_offset(&self, ahead_ms: i64, setting: Option<Setting>) {
+        let change = |stored: &mut Stored| {
+            stored.clock_ahead_ms = ahead_ms;
+            stored.clock_setting = setting.clone().or(stored.clock_setting.take());
+        };
+        if let Err(problem) = self.update(change) {
+            tracing::warn!(problem.detail, "cannot store the clock offset");
+            change(&mut self.stored.lock().unwrap_or_else(PoisonError::into_inner));
+            self.clock.set_ahead_ms(ahead_ms);
+        }
     }
 
     /// Records whom a bound voucher is signed over to, before the signature is released. A second

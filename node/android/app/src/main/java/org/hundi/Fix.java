@@ -53,6 +53,9 @@ final class Fix {
             case "stopped":
                 open(appSettings);
                 break;
+            case "storage-full":
+                open(new Intent(Settings.ACTION_INTERNAL_STORAGE_SETTINGS));
+                break;
             case "battery-saver":
                 open(new Intent(Settings.ACTION_BATTERY_SAVER_SETTINGS));
                 break;
