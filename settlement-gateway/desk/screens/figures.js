@@ -51,8 +51,17 @@ function Month({ days, currencies, currency }) {
     <section class="card"><h2>${say("by-reason")}</h2><${Table} label=${say("by-reason")} rows=${reasons} columns=${why} empty=${say("nothing-refused")} plain /></section></div>`;
 }
 
+const CAUSES_SHOWN = 8;
+
 function Crashes() {
-  const worst = ({ places }) => Object.entries(places).sort((one, other) => other[1] - one[1]).slice(0, 3).map(([place, count]) => `${place} (${number(count)})`).join(", ");
+  const cause = ([place, count]) => {
+    const [, kind, maker] = place.match(/^([a-z-]+)\/([a-z]*)$/) ?? [];
+    return html`<div>${kind ? say(`crash-${kind}`, { maker }) : place} (${number(count)})</div>`;
+  };
+  const worst = ({ places }) => {
+    const all = Object.entries(places).sort((one, other) => other[1] - one[1]);
+    return [...all.slice(0, CAUSES_SHOWN).map(cause), all.length > CAUSES_SHOWN && say("crash-more", { count: all.length - CAUSES_SHOWN })];
+  };
   const columns = [
     { name: say("page"), kind: "main", show: (it) => say(`page-${it.id}`) },
     { name: say("crash-rate"), kind: "sum", show: (it) => percent(it.crashes, it.visits) },
