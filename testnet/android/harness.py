@@ -79,7 +79,7 @@ class Bank:
     def start(self) -> None:
         flags = f"--no-mdns --listen 127.0.0.1:0 --public 127.0.0.1:{self.port} --public-url {self.origin}"
         command = PROGRAMS / "hundi-gateway", "--dir", self.dir, "run", "--store", self.store, *flags.split()
-        self.process = self.world.spawn(self.dir.name, *command)
+        self.process = self.world.spawn(self.dir.name, *command, STAYS_AWAKE="yes")  # See robolectric/sleep.c.
         self.process.expect("the public URL is")
 
     def configure(self, settings: str) -> None:

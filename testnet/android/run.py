@@ -1,9 +1,12 @@
-"""Runs the Android app on a desktop. Needs Python 3.11, a JDK 17 and Bumble.
+"""Runs the Android app on a desktop. `bash testnet/test.sh --strict android
+robolectric` installs what it needs.
 
 environment:
-  PROGRAMS     folder with hundi, hundi-gateway and libhundi_android.so (default: target/debug)
-  TOOLS        folder of `testnet/install.sh jvm android robolectric` (default: target/tools)
-  GROUPS_WASM  the wallet's groups module (default: page/groups/groups.wasm in PROGRAMS)
+  PROGRAMS     folder with hundi, hundi-gateway and libhundi_android.so
+               (default: target/debug)
+  TOOLS        folder of the installed tools (default: target/tools)
+  GROUPS_WASM  the wallet's groups module
+               (default: page/groups/groups.wasm in PROGRAMS)
   LOGS         folder in which to keep the logs
   TIMEOUT_S    how long to wait for any one step (default: 240)
 """
@@ -43,7 +46,7 @@ def main() -> int:
         test.add_argument("names", nargs="*", metavar="NAME", help="a file such as test_faults, or part of a test's name")
         test.add_argument("--jobs", type=int, default=min(2 * (os.cpu_count() or 1), 6), help="test classes run at once")
     commands.add_parser("checklist", help="test checklist.py against a stand-in for adb")
-    days = commands.add_parser("day", help="measure the wake locks of a simulated day, in about 20 minutes")
+    days = commands.add_parser("day", help="measure the wake locks of a simulated day, in about 15 minutes")
     days.add_argument("--network", action="append", choices=list(day.NETWORKS), help="default: all")
     commands.add_parser("bluez", help="the app and hundi on BlueZ, in an emulated machine, pay each other")
     benchmark = commands.add_parser("bench", help="time 50 payments from confirmation to acceptance")

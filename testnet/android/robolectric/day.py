@@ -73,7 +73,8 @@ def simulate(network: str, hours: int, visits: dict[int, bool], sdk: int = 36) -
             ravi.set(cellular=True)
             ravi.sleep(HOUR_S)
         assert world.bank.gains() == gains, world.bank.gains()
-        assert ravi.launch().call("/v1/phone")["mesh"]["problems"] in ([], ["wifi-off"])
+        status = ravi.launch().call("/v1/phone")
+        assert status["mesh"]["problems"] in ([], ["wifi-off"]) and status["clock_ahead_s"] == 0, status
         world.audit()
     counts = {name: after["counts"].get(name, 0) - before["counts"].get(name, 0) for name in ("alarm", "scan")}
     return {"awake_s": after["awake_s"] - before["awake_s"], **counts}

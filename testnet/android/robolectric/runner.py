@@ -1,4 +1,4 @@
-"""Runs each test class, or each simulated day, in a process with its own network namespace."""
+"""Runs each test class, or each simulated day, in a process with its own network and mount namespaces."""
 
 import os
 import subprocess
@@ -14,7 +14,7 @@ from testnet.android.support import ROOT, TARGET
 
 def run_isolated(out: Path, commands: list[list[str]], jobs: int) -> list[bool]:
     """Runs Python with each list of arguments, prints its output, and returns whether it succeeded."""
-    unshare = ["unshare", "--net", *([] if os.geteuid() == 0 else ["--map-current-user", "--keep-caps"])]
+    unshare = ["unshare", "--net", "--mount", *([] if os.geteuid() == 0 else ["--map-current-user", "--keep-caps"])]
 
     def run(arguments: list[str]) -> bool:
         command = ["setpriv", "--pdeathsig", "KILL", *unshare, sys.executable, "-B", "-m", *arguments]

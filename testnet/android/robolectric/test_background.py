@@ -2,7 +2,9 @@
 
 import contextlib
 import http.client
+import json
 import socket
+import subprocess
 
 from testnet.android.robolectric import day
 from testnet.android.robolectric.cases import AppCase, on_both_versions
@@ -81,6 +83,31 @@ class Failures(AppCase):
         self.assertEqual(ravi.see("service"), self.sdk == 29)
         ravi.launch().await_seen("service", True)
         ravi.await_problems(*(["stopped"] if self.sdk == 36 else []), "battery")
+
+
+class FullDisk(AppCase):
+    def test_a_signed_payment_reaches_the_bank_and_nobody_blames_the_phones_maker(self) -> None:
+        ravi, asha = AppPhone(self.world, "Ravi", self.sdk), self.world.customer("Asha", room="town")
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=64m,mode=700", "tmpfs", ravi.dir], check=True)
+        self.addCleanup(subprocess.run, ["umount", "--lazy", ravi.dir], check=True)
+        self.addCleanup(ravi.start().kill)
+        ravi.launch().join().set_online(False)
+        ravi.pay(day.poster(asha, 500))
+        # A wrong offset must be corrected, and so stored, before the link opens.
+        ravi.kill()
+        file = ravi.dir / "no_backup/node/wallet/bank.json"
+        file.write_text(json.dumps(json.loads(file.read_text()) | {"clock_ahead_ms": 3_600_000}))
+        ravi.start().launch().await_problems("wifi-off")
+        with contextlib.suppress(OSError):
+            (ravi.dir / "videos").write_bytes(bytes(64 << 20))
+        ravi.await_problems("storage-full", "wifi-off")
+        ravi.set(battery_saver=True, cellular=True)
+        wait_for("settlement", lambda: self.world.bank.gains() == {"Asha": 500, "Ravi": -500})
+        ravi.command("switchOff")
+        ravi.sleep(2 * 3_600)
+        ravi.kill()
+        (ravi.dir / "videos").unlink()
+        ravi.start().launch().await_problems("battery-saver", "wifi-off")
 
 
 class Networks(AppCase):

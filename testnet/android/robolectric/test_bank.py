@@ -84,6 +84,20 @@ class TwoGateways(AppCase):
         self.settle({asha: -1_200, ravi.launch(): 1_200})
 
 
+class MobileData(AppCase):
+    sdk = 36
+
+    def test_a_distant_payment_is_announced_within_35_minutes_without_carrying(self) -> None:
+        ravi, asha = self.customer(wifi="none", cellular=True), self.world.customer("Asha", room="town")
+        ravi.call("/app/preferences", {"notify": True, "carry": "never"})
+        link = day.poster(ravi, 500)
+        ravi.command("switchOff")
+        ravi.sleep(1_200)
+        asha.await_state(asha.pay(link), "settled")
+        ravi.sleep(900)
+        self.assertIn("₹5 has arrived", str(ravi.see("notifications")))
+
+
 class OfflineHours(unittest.TestCase):
     """`run.py day` measures whole days. This checks only what does not depend on the machine's speed."""
 
