@@ -15,7 +15,7 @@ const FILE: &str = "incidents.json";
 const CRASHES_FILE: &str = "crashes";
 /// How late an alarm must be to count as missed.
 const LATE_S: u64 = 30 * 60;
-/// The same without the battery exemption, when alarms are inexact and Doze rations them.
+/// The threshold without the battery exemption, when alarms are inexact and rate-limited by Doze.
 const INEXACT_LATE_S: u64 = 2 * 3_600;
 /// How long Android may take to announce a boot, once the phone is unlocked.
 const BOOT_WAIT_S: u64 = 5 * 60;
@@ -131,7 +131,7 @@ impl Incidents {
         }
     }
 
-    /// The same for a lasting failure, at most once a day.
+    /// Adds a persistent failure to the next report, rate-limited to once a day.
     pub(crate) fn add_daily(&mut self, place: String, now: u32) {
         if self.noted.get(&place).is_none_or(|at| now.abs_diff(*at) >= DAY_S) {
             self.noted.insert(place.clone(), now);

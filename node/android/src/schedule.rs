@@ -1,4 +1,5 @@
-//! Decides when a closed wallet wakes for its next round, within a daily budget of awake time.
+//! Decides when a closed wallet wakes for its next round, by exponential backoff and a token bucket
+//! of awake time.
 //!
 //! Pure: times are seconds since boot, including sleep, and come from the caller.
 
@@ -42,7 +43,7 @@ pub(crate) struct Work {
     pub(crate) entries: usize,
 }
 
-/// What the schedule depends on, besides time.
+/// The scheduler's inputs, other than time.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Situation {
     pub(crate) work: Work,

@@ -76,7 +76,7 @@ pub(crate) async fn run(node: &Arc<Node>) -> Value {
     json!({ "checks": checks, "report": report })
 }
 
-/// Checks that a scan with the hardware filter, which a dark screen needs, sees what one without sees.
+/// Compares scans with and without the hardware filter, which scanning with the screen off needs.
 async fn filter(radio: &Host) -> Outcome {
     let mut unfiltered = scan(radio, 1).await;
     if radio.nearby() == 0 {

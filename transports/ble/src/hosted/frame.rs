@@ -89,7 +89,7 @@ fn off_reason(number: u32) -> AdapterError {
 pub(super) enum Filter {
     /// The host may leave out the hardware filter while the screen is on.
     Mesh,
-    /// The same, but always with the filter.
+    /// A mesh scan that always uses the hardware filter.
     FilteredMesh,
     Session([u8; 16]),
     /// Any payee's. Android pauses such a scan while the screen is off.
