@@ -131,15 +131,16 @@ pub fn parse_amount(text: &str, currency: Currency) -> Result<Amount, ParseMoney
         return Err(number());
     }
     let given = u32::try_from(fraction.len()).map_err(|_| number())?;
-    let missing = decimals.checked_sub(given).ok_or_else(|| match given {
-        // Elsewhere a point groups digits, and here a zero at the end says nothing.
-        3 if decimals == 2 && fraction.ends_with('0') && (1..=3).contains(&whole.len()) => {
-            ambiguous(&whole, fraction)
-        }
-        _ => ParseMoneyError::Decimals { text: text.to_owned(), currency, decimals },
-    })?;
-    let joined: u64 = format!("{whole}{fraction}").parse().map_err(|_| large())?;
-    let minor = 10u64.checked_pow(missing).and_then(|scale| joined.checked_mul(scale));
+    if given > decimals {
+        return Err(match given {
+            // Elsewhere a point groups digits, and here a zero at the end says nothing.
+            3 if decimals == 2 && fraction.ends_with('0') && (1..=3).contains(&whole.len()) => {
+                ambiguous(&whole, fraction)
+            }
+            _ => ParseMoneyError::Decimals { text: text.to_owned(), currency, decimals },
+        });
+    }
+    let minor = hundi_decimal::parse(&format!("{whole}.{fraction}"), decimals).ok();
     minor.and_then(|minor| Amount::new(minor).ok()).ok_or_else(large)
 }
 
@@ -167,12 +168,7 @@ pub fn show(minor: u64, currency: Currency) -> String {
 
 /// An amount in major units without its currency: `12.50`.
 pub fn show_number(minor: u64, currency: Currency) -> String {
-    let decimals = decimals(currency);
-    let scale = 10u64.pow(decimals);
-    match decimals {
-        0 => minor.to_string(),
-        _ => format!("{}.{:0width$}", minor / scale, minor % scale, width = decimals as usize),
-    }
+    hundi_decimal::format(minor, decimals(currency))
 }
 
 /// A message of the engine or the books, which know no decimals, with its sums as people read them.

@@ -90,9 +90,9 @@ fn parse_budget(text: &str) -> Result<u32, String> {
         "g" | "gb" => Some(9),
         _ => None,
     };
-    let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
-    let digits = digits.filter(|digits| fraction.len() <= *digits && !number.is_empty());
-    let bytes = digits.and_then(|digits| format!("{whole}{fraction:0<digits$}").parse().ok());
+    let number = number.strip_prefix('+').unwrap_or(number);
+    let bytes =
+        digits.and_then(|digits| hundi_decimal::parse(number, digits).ok()?.try_into().ok());
     bytes.ok_or_else(|| "give a size up to 4GB, such as 700kB or 1.5MB, or wifi-only".to_owned())
 }
 

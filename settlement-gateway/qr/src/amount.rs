@@ -2,9 +2,10 @@
 
 use crate::limits::AMOUNT_MINOR_MAX;
 use crate::{AmountError, ParseError, WriteError, text};
+use hundi_decimal::{ParseError as DecimalError, written_places};
 
 /// Parses a positive amount of a currency with `exponent` decimals.
-pub(crate) fn parse(field: &'static str, value: &str, exponent: usize) -> Result<u64, ParseError> {
+pub(crate) fn parse(field: &'static str, value: &str, exponent: u32) -> Result<u64, ParseError> {
     to_minor(value.trim(), exponent).map_err(|cause| ParseError::Amount {
         field,
         value: text::excerpt(value),
@@ -16,7 +17,7 @@ pub(crate) fn parse(field: &'static str, value: &str, exponent: usize) -> Result
 pub(crate) fn parse_or_zero(
     field: &'static str,
     value: &str,
-    exponent: usize,
+    exponent: u32,
 ) -> Result<Option<u64>, ParseError> {
     match parse(field, value, exponent) {
         Err(ParseError::Amount { cause: AmountError::Zero, .. }) => Ok(None),
@@ -29,20 +30,15 @@ pub(crate) fn write(field: &'static str, minor: u64) -> Result<String, WriteErro
     if !(1..=AMOUNT_MINOR_MAX).contains(&minor) {
         return Err(WriteError::Amount(field));
     }
-    Ok(format!("{}.{:02}", minor / 100, minor % 100))
+    Ok(hundi_decimal::format(minor, 2))
 }
 
-fn to_minor(value: &str, exponent: usize) -> Result<u64, AmountError> {
-    let (whole, fraction) = value.split_once('.').unwrap_or((value, ""));
-    if !text::is_digits(&format!("{whole}{fraction}")) {
-        return Err(AmountError::NotANumber);
-    }
-    // "500.00" yen is harmless, but "10.500" rupees may mean ten thousand five hundred.
-    let significant = fraction.trim_end_matches('0');
-    if significant.len() > exponent || fraction.len() > exponent.max(2) {
-        return Err(AmountError::TooManyDecimals);
-    }
-    match format!("0{whole}{significant:0<exponent$}").parse() {
+fn to_minor(value: &str, exponent: u32) -> Result<u64, AmountError> {
+    match hundi_decimal::parse(value, exponent) {
+        Err(DecimalError::NotANumber) => Err(AmountError::NotANumber),
+        Err(DecimalError::TooManyDecimals) => Err(AmountError::TooManyDecimals),
+        // "500.00" yen is harmless, but "10.500" rupees may mean ten thousand five hundred.
+        _ if written_places(value) > exponent.max(2) as usize => Err(AmountError::TooManyDecimals),
         Ok(0) => Err(AmountError::Zero),
         Ok(minor) => Ok(minor),
         Err(_) => Err(AmountError::TooLarge),

@@ -1,6 +1,7 @@
 //! Converts other systems' decimal literals, such as `19.99` or `1.5e+2`, to minor units, without
 //! floating point.
 
+use hundi_decimal::round;
 use hundi_ledger::money::Amount;
 
 /// Digits this far below a minor unit are noise from the other system's floating-point sums.
@@ -18,13 +19,13 @@ pub struct Rounded {
 /// Returns the amount in minor units, or `None` if it is invalid or has more than `decimals`
 /// significant decimals.
 pub(crate) fn exact(literal: &str, decimals: u32) -> Option<u64> {
-    scale(literal, decimals).filter(|(_, is_exact)| *is_exact).and_then(|(it, _)| valid(it))
+    round(literal, decimals).filter(|(_, is_exact)| *is_exact).and_then(|(it, _)| valid(it))
 }
 
 /// Rounds a printed floating-point number to minor units. Returns `None` if it is no valid amount.
 pub fn rounded(literal: &str, decimals: u32) -> Option<Rounded> {
     let magnitude = literal.strip_prefix('-');
-    let (fine, _) = scale(magnitude.unwrap_or(literal), decimals.checked_add(NOISE_PLACES)?)?;
+    let (fine, _) = round(magnitude.unwrap_or(literal), decimals.checked_add(NOISE_PLACES)?)?;
     if magnitude.is_some() && fine > 0 {
         return None;
     }
@@ -37,27 +38,6 @@ pub fn rounded(literal: &str, decimals: u32) -> Option<Rounded> {
 
 fn valid(minor: u128) -> Option<u64> {
     Amount::new(minor.try_into().ok()?).ok().map(Amount::minor)
-}
-
-/// Multiplies an unsigned literal by 10 to the power of `places`, and rounds half up. Also returns
-/// whether the result is exact.
-fn scale(literal: &str, places: u32) -> Option<(u128, bool)> {
-    let (mantissa, power) = literal.split_once(['e', 'E']).unwrap_or((literal, "0"));
-    let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
-    let all = format!("{whole}{fraction}");
-    if whole.is_empty() || !all.bytes().all(|it| it.is_ascii_digit()) {
-        return None;
-    }
-    let (power, digits) = (i64::from(power.parse::<i32>().ok()?), all.trim_end_matches('0'));
-    // The number of digits before the result's decimal point.
-    let point = i64::try_from(whole.len()).ok()? + power + i64::from(places);
-    let Some(point) = usize::try_from(point).ok().filter(|_| !digits.is_empty()) else {
-        return Some((0, digits.is_empty()));
-    };
-    let (kept, dropped) = digits.split_at(point.min(digits.len()));
-    let zeros = 10_u128.checked_pow((point - kept.len()).try_into().ok()?)?;
-    let floor = format!("0{kept}").parse::<u128>().ok()?.checked_mul(zeros)?;
-    Some((floor.checked_add((dropped >= "5").into())?, dropped.is_empty()))
 }
 
 #[cfg(test)]

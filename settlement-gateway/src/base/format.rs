@@ -4,7 +4,7 @@
 use hundi_journal::output::{Prerequisite, RejectReason, RetryReason, Verdict};
 use hundi_ledger::record::checkpoint::Outcome;
 use hundi_node::pages::WALLET;
-use std::time::{Duration, UNIX_EPOCH};
+use jiff::Timestamp;
 
 /// Whether `text` is a 12-digit account number with a valid check digit.
 pub fn is_account_number(text: &str) -> bool {
@@ -13,8 +13,8 @@ pub fn is_account_number(text: &str) -> bool {
 
 /// Formats Unix seconds as an RFC 3339 timestamp in UTC.
 pub fn show_moment(at: u64) -> String {
-    let time = UNIX_EPOCH.checked_add(Duration::from_secs(at));
-    humantime::format_rfc3339_seconds(time.unwrap_or(UNIX_EPOCH)).to_string()
+    let time = i64::try_from(at).map(|at| Timestamp::from_second(at).unwrap_or(Timestamp::MAX));
+    format!("{:.0}", time.unwrap_or(Timestamp::UNIX_EPOCH))
 }
 
 /// Returns the status label and optional reason code for the bank's decision on an uploaded record,

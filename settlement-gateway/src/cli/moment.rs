@@ -1,6 +1,8 @@
 //! Date and time arguments: a date or an RFC 3339 timestamp, in UTC.
 
-use std::time::UNIX_EPOCH;
+use jiff::Timestamp;
+use jiff::civil::DateTime;
+use jiff::tz::Offset;
 
 /// An inclusive range of Unix seconds: a whole day for a date, or one second for a timestamp.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -12,8 +14,8 @@ pub(crate) struct TimeSpan {
 /// Parses `2026-12-18` or `2026-12-18T12:30:00Z`.
 pub(crate) fn parse_moment(text: &str) -> Result<TimeSpan, String> {
     let seconds = |text: &str| {
-        let time = humantime::parse_rfc3339_weak(text).ok()?;
-        Some(time.duration_since(UNIX_EPOCH).ok()?.as_secs())
+        let in_utc = || Offset::UTC.to_timestamp(text.parse::<DateTime>().ok()?).ok();
+        u64::try_from(text.parse::<Timestamp>().ok().or_else(in_utc)?.as_second()).ok()
     };
     if let Some(first) = seconds(&format!("{text}T00:00:00Z")) {
         return Ok(TimeSpan { first, last: first + 86_399 });

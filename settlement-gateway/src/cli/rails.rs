@@ -141,7 +141,7 @@ fn moment(at: &Value) -> String {
 
 fn percent(basis_points: &Value) -> String {
     let points = basis_points.as_u64().unwrap_or_default();
-    format!("{}.{:02} %", points / 100, points % 100)
+    format!("{} %", hundi_decimal::format(points, 2))
 }
 
 /// Wraps a text under `label`, unless it is absent or empty.

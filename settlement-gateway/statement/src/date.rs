@@ -2,6 +2,8 @@
 
 use crate::WriteError;
 use crate::words::Words;
+use jiff::civil::{Date, Time};
+use jiff::fmt::strtime;
 
 /// A calendar date from 1900 onwards, the earliest year that spreadsheets support.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,24 +24,12 @@ pub(crate) struct Moment {
     pub(crate) ahead: i16,
 }
 
-/// Parses a fixed-width number in `least..=most`.
-fn number(text: Option<&str>, digits: usize, least: u16, most: u16) -> Option<u16> {
-    let text = text.filter(|it| it.len() == digits && it.bytes().all(|it| it.is_ascii_digit()))?;
-    text.parse().ok().filter(|number| (least..=most).contains(number))
-}
-
-/// Parses a two-digit number in `least..=most`.
-fn parse_two_digits(text: Option<&str>, least: u16, most: u16) -> Option<u8> {
-    number(text, 2, least, most).and_then(|number| u8::try_from(number).ok())
-}
-
-/// A time of day, `14:05`, as hour and minute.
+/// Parses a time of day, `14:05`, into hour and minute.
 pub(crate) fn parse_time(text: &str) -> Result<(u8, u8), WriteError> {
-    let read = || {
-        let (hour, minute) = text.split_once(':')?;
-        Some((parse_two_digits(Some(hour), 0, 23)?, parse_two_digits(Some(minute), 0, 59)?))
-    };
-    read().ok_or_else(|| WriteError::Time(text.to_owned()))
+    let time = Time::strptime("%H:%M", text).ok();
+    time.filter(|time| time.strftime("%H:%M").to_string() == text)
+        .map(|time| (time.hour().unsigned_abs(), time.minute().unsigned_abs()))
+        .ok_or_else(|| WriteError::Time(text.to_owned()))
 }
 
 impl Day {
@@ -49,18 +39,11 @@ impl Day {
     }
 
     fn read(text: &str) -> Option<Day> {
-        let mut parts = text.split('-');
-        let year = number(parts.next(), 4, 1900, 9999)?;
-        let month = parse_two_digits(parts.next(), 1, 12)?;
-        let leaps = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
-        let last = match month {
-            2 if leaps => 29,
-            2 => 28,
-            4 | 6 | 9 | 11 => 30,
-            _ => 31,
-        };
-        let day = parse_two_digits(parts.next(), 1, last)?;
-        parts.next().is_none().then_some(Day { year, month, day })
+        // Only the canonical form is valid, because callers compare and copy the text.
+        let date =
+            text.parse::<Date>().ok().filter(|it| it.year() >= 1900 && it.to_string() == text)?;
+        let (month, day) = (date.month().unsigned_abs(), date.day().unsigned_abs());
+        Some(Day { year: date.year().unsigned_abs(), month, day })
     }
 
     fn month_name(self, names: &[&'static str; 12]) -> &'static str {
@@ -98,35 +81,18 @@ impl Moment {
     }
 
     fn read(text: &str) -> Option<Moment> {
-        let (day, time) = text.split_once(['T', 't', ' '])?;
-        let sign = time.find(['Z', 'z', '+', '-'])?;
-        let (clock, offset) = time.split_at(sign);
-        let (clock, fraction) = clock.split_once('.').unwrap_or((clock, "0"));
-        if fraction.is_empty() || !fraction.bytes().all(|it| it.is_ascii_digit()) {
-            return None;
-        }
-        let mut clock = clock.split(':');
-        let ahead = match offset.split_at(1) {
-            ("Z" | "z", "") => 0,
-            (sign @ ("+" | "-"), offset) => {
-                let (hours, minutes) = offset.split_once(':')?;
-                let (hours, minutes) = (
-                    parse_two_digits(Some(hours), 0, 14)?,
-                    parse_two_digits(Some(minutes), 0, 59)?,
-                );
-                let minutes = i16::from(hours) * 60 + i16::from(minutes);
-                if sign == "-" { -minutes } else { minutes }
-            }
-            _ => return None,
-        };
-        let moment = Moment {
-            day: Day::read(day)?,
-            hour: parse_two_digits(clock.next(), 0, 23)?,
-            minute: parse_two_digits(clock.next(), 0, 59)?,
-            second: parse_two_digits(clock.next(), 0, 59)?,
-            ahead,
-        };
-        (clock.next().is_none() && ahead.abs() <= 14 * 60).then_some(moment)
+        let text = text.to_ascii_uppercase().replacen(' ', "T", 1).replacen('Z', "+00:00", 1);
+        let parsed = strtime::parse("%Y-%m-%dT%H:%M:%S%.f%:z", &text).ok()?;
+        let (local, offset_s) = (parsed.to_datetime().ok()?, parsed.offset()?.seconds());
+        // jiff also accepts unpadded numbers and leap seconds.
+        let is_canonical = text.starts_with(&format!("{local:.0}")) && offset_s % 60 == 0;
+        Some(Moment {
+            day: Day::read(text.get(..10).filter(|_| is_canonical)?)?,
+            hour: local.hour().unsigned_abs(),
+            minute: local.minute().unsigned_abs(),
+            second: local.second().unsigned_abs(),
+            ahead: i16::try_from(offset_s / 60).ok().filter(|it| it.abs() <= 14 * 60)?,
+        })
     }
 
     /// Formats an XML `dateTime`: `2027-01-01T09:00:00+05:30`.

@@ -35,14 +35,14 @@ impl Money {
     /// A plain number: `-1250.50`.
     pub(crate) fn plain(&self, minor: impl Into<i128>) -> String {
         let minor = minor.into();
-        let (whole, fraction) = self.parts(minor);
-        format!("{}{whole}{fraction}", if minor < 0 { "-" } else { "" })
+        format!("{}{}", if minor < 0 { "-" } else { "" }, self.magnitude(minor))
     }
 
     /// Formats an amount with digit grouping: `−1,250.50`.
     pub(crate) fn grouped(&self, minor: impl Into<i128>) -> String {
         let minor = minor.into();
-        let (whole, fraction) = self.parts(minor);
+        let plain = self.magnitude(minor);
+        let (whole, fraction) = plain.split_at(plain.find('.').unwrap_or(plain.len()));
         let mut text = String::from(if minor < 0 { "−" } else { "" });
         for (at, digit) in whole.chars().enumerate() {
             let left = whole.len() - at;
@@ -53,7 +53,7 @@ impl Money {
             }
             text.push(digit);
         }
-        text + &fraction
+        text + fraction
     }
 
     /// Formats an amount with an explicit sign: `+1,250.50`.
@@ -61,11 +61,8 @@ impl Money {
         format!("{}{}", if minor > 0 { "+" } else { "" }, self.grouped(minor))
     }
 
-    /// Returns the integer digits, and the fraction with its decimal point.
-    fn parts(&self, minor: i128) -> (String, String) {
-        let mut whole = format!("{:0width$}", minor.unsigned_abs(), width = self.decimals + 1);
-        let fraction = whole.split_off(whole.len() - self.decimals);
-        (whole, if fraction.is_empty() { fraction } else { format!(".{fraction}") })
+    fn magnitude(&self, minor: i128) -> String {
+        hundi_decimal::format(minor.unsigned_abs(), self.decimals as u32)
     }
 }
 

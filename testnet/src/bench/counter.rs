@@ -106,7 +106,7 @@ pub fn run(args: &CounterArgs) -> Result<Report> {
 
 /// A number of thousandths as a decimal.
 pub(super) fn thousandths(number: u64) -> Value {
-    let text = format!("{}.{:03}", number / 1_000, number % 1_000);
+    let text = hundi_decimal::format(number, 3);
     text.parse::<serde_json::Number>().map_or(Value::Null, Value::Number)
 }
 

@@ -106,7 +106,7 @@ impl Figures {
 
 /// Thousandths as a JSON number.
 pub(super) fn decimal(value: u64) -> Value {
-    let text = format!("{}.{:03}", value / 1_000, value % 1_000);
+    let text = hundi_decimal::format(value, 3);
     serde_json::from_str(&text).unwrap_or(Value::Null)
 }
 

@@ -84,7 +84,7 @@ impl Facts {
         let share = |bearer: &str| {
             let percent = figures.get(&format!("goodput_{bearer}_percent"))?;
             // As a decimal fraction, from whole percent.
-            format!("{}.{:02}", percent / 100, percent % 100).parse::<Value>().ok()
+            hundi_decimal::format(percent, 2).parse::<Value>().ok()
         };
         let facts = json!({
             "scenarios": self.scenarios,

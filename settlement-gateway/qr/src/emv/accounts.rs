@@ -8,7 +8,7 @@ use crate::{MerchantAccount, MerchantCode, ParseError, Scheme, amount, expiry, t
 /// Adds the accounts and their terms to a code whose country is already set.
 pub(super) fn parse(
     root: &Fields,
-    exponent: usize,
+    exponent: u32,
     code: &mut MerchantCode,
 ) -> Result<(), ParseError> {
     for tag in tag::FIRST_TEMPLATE..=tag::LAST_TEMPLATE {
@@ -47,7 +47,7 @@ fn names_known_scheme(template: &str) -> bool {
 fn parse_template(
     tag: u8,
     template: &Fields,
-    exponent: usize,
+    exponent: u32,
     code: &mut MerchantCode,
 ) -> Result<(), ParseError> {
     let Some(guid) = template.label(0) else { return Ok(()) };
@@ -96,7 +96,7 @@ fn parse_template(
 fn parse_npci(
     tag: u8,
     template: &Fields,
-    exponent: usize,
+    exponent: u32,
     code: &mut MerchantCode,
 ) -> Result<(), ParseError> {
     match (tag, template.get(1)) {

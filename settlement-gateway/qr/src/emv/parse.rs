@@ -75,7 +75,7 @@ fn alternate_name(root: &Fields) -> Option<String> {
 }
 
 /// Returns the currency and its number of decimals.
-fn currency(root: &Fields) -> Result<(Currency, usize), ParseError> {
+fn currency(root: &Fields) -> Result<(Currency, u32), ParseError> {
     let value = root.get(tag::CURRENCY).ok_or(ParseError::Missing("currency"))?;
     let currency = if text::is_digits(value) {
         value.parse().ok().and_then(Currency::from_numeric)
@@ -83,7 +83,7 @@ fn currency(root: &Fields) -> Result<(Currency, usize), ParseError> {
         Currency::from_code(value)
     };
     currency
-        .and_then(|currency| Some((currency, usize::from(currency.exponent()?))))
+        .and_then(|currency| Some((currency, u32::from(currency.exponent()?))))
         .ok_or_else(|| text::invalid("currency", value))
 }
 
@@ -95,7 +95,7 @@ fn country(root: &Fields) -> Result<String, ParseError> {
     Ok(value.to_ascii_uppercase())
 }
 
-fn surcharge(root: &Fields, exponent: usize) -> Result<Option<Surcharge>, ParseError> {
+fn surcharge(root: &Fields, exponent: u32) -> Result<Option<Surcharge>, ParseError> {
     const FIELD: &str = "convenience fee";
     let fee = |tag| root.get(tag).ok_or(ParseError::Missing("value for its convenience fee"));
     match root.get(tag::SURCHARGE) {

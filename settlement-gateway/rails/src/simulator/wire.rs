@@ -69,13 +69,8 @@ impl Incoming {
     pub(super) fn amount(&self, currency: &str) -> Option<Money> {
         let fields: BTreeMap<String, &RawValue> = serde_json::from_slice(&self.body).ok()?;
         let text = fields.get("amount")?.get().trim_matches('"');
-        let places = text.split_once('.').map_or(0, |(_, it)| it.len());
-        let divisor = 10_u128.checked_pow(u32::try_from(places).ok()?)?;
-        let digits: u128 = text.replacen('.', "", 1).parse().ok()?;
-        let scaled = digits.checked_mul(unit(currency).into())?;
-        let minor = u64::try_from(scaled / divisor).ok()?;
-        (minor > 0 && scaled.is_multiple_of(divisor))
-            .then(|| Money { currency: currency.to_owned(), minor })
+        let minor = hundi_decimal::parse(text, places(currency)).ok()?;
+        (minor > 0).then(|| Money { currency: currency.to_owned(), minor })
     }
 }
 
@@ -95,19 +90,16 @@ pub(super) fn json_webhook(body: &Value) -> Webhook {
 
 /// Returns the number of minor units in a major unit.
 pub(super) fn unit(currency: &str) -> u64 {
-    let known = iso_currency::Currency::from_code(currency);
-    known.map_or(100, |it| 10_u64.pow(it.exponent().map_or(0, u32::from)))
+    10_u64.pow(places(currency))
+}
+
+fn places(currency: &str) -> u32 {
+    crate::decimal::exponent(currency).unwrap_or(2)
 }
 
 /// Writes an amount in major units, with all its decimal places.
 pub(super) fn major_text(amount: &Money) -> String {
-    let unit = unit(&amount.currency);
-    let (whole, places) = (amount.minor / unit, unit.ilog10() as usize);
-    if places == 0 {
-        whole.to_string()
-    } else {
-        format!("{whole}.{:0places$}", amount.minor % unit)
-    }
+    hundi_decimal::format(amount.minor, places(&amount.currency))
 }
 
 /// Writes an amount in major units as a JSON number, or as a string if a number would round it.

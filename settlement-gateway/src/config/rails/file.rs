@@ -394,10 +394,10 @@ fn decimal_text(value: &Value) -> String {
 fn basis_points(key: &str, percent: Option<&Value>, default: u16) -> Result<u16, String> {
     let Some(text) = percent.map(decimal_text) else { return Ok(default) };
     let text = text.trim().trim_end_matches('%').trim_end();
-    let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
-    let points = format!("{whole}{fraction:0<2}").parse().ok();
+    let points = hundi_decimal::parse(text.strip_prefix('+').unwrap_or(text), 2).ok();
     points
-        .filter(|it| !text.is_empty() && fraction.len() <= 2 && *it <= 5_000)
+        .and_then(|it| u16::try_from(it).ok())
+        .filter(|it| *it <= 5_000)
         .ok_or_else(|| format!("{key} must be from 0 to 50 with at most two decimals, such as 2.5"))
 }
 

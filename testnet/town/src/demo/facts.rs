@@ -224,7 +224,7 @@ fn span(durations: &[Duration]) -> Option<Value> {
 
 /// Minor units as people write them; the demo's currency has two decimals.
 fn major(minor: u64) -> String {
-    format!("{}.{:02}", minor / 100, minor % 100)
+    hundi_decimal::format(minor, 2)
 }
 
 fn signed_major(minor: i64) -> String {

@@ -139,7 +139,7 @@ fn divide_rounded(dividend: i128, divisor: i128) -> i128 {
 
 fn decimal(hundredths: i128) -> String {
     let sign = if hundredths < 0 { "-" } else { "" };
-    let text = format!("{sign}{}.{:02}", hundredths.abs() / 100, hundredths.abs() % 100);
+    let text = format!("{sign}{}", hundi_decimal::format(hundredths.unsigned_abs(), 2));
     text.trim_end_matches('0').trim_end_matches('.').to_owned()
 }
 
