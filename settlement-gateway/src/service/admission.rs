@@ -1,6 +1,6 @@
 //! Admission control: the operator's bearer token and limits on concurrent requests.
 
-use super::reports::reconciliation;
+use super::reports::audit;
 use crate::base::bounds::{IN_FLIGHT_BYTES_MAX, IN_FLIGHT_ITEMS_MAX};
 use crate::telemetry::health::Queue;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ pub(crate) struct Admission {
     /// Limits how many uploaded offline payments are decoded in memory at once, with one permit
     /// each.
     pub(crate) decode_permits: Arc<Semaphore>,
-    pub(super) audits: reconciliation::AuditLock,
+    pub(super) audits: audit::AuditLock,
 }
 
 impl Admission {
@@ -25,8 +25,7 @@ impl Admission {
     pub(crate) fn new(token: &str) -> Self {
         let submits = Arc::new(Semaphore::new(IN_FLIGHT_BYTES_MAX));
         let decodes = Arc::new(Semaphore::new(IN_FLIGHT_ITEMS_MAX));
-        let (token, audits) =
-            (blake3::hash(token.as_bytes()), reconciliation::AuditLock::default());
+        let (token, audits) = (blake3::hash(token.as_bytes()), audit::AuditLock::default());
         Self {
             in_flight: TaskTracker::new(),
             token,

@@ -1,8 +1,8 @@
 //! Auditor's workbook: an XLSX export of a period's trial balance, journal, audit log, tills and
 //! staff, with the result of a fresh audit of the books.
 
+use super::audit::run_audit;
 use super::journal::{JournalFilter, files};
-use super::reconciliation;
 use crate::base::time_zone::Zone;
 use crate::dto::books::{Books, TrialColumns};
 use crate::dto::change_requests::ChangeRequest;
@@ -55,7 +55,7 @@ fn date_time_cells(zone: &Zone, at: u64) -> [Cell; 2] {
 }
 
 async fn summary(app: &Service, days: DateRange, by: &str) -> Result<Table, Problem> {
-    let (zone, audit) = (&app.state.config.zone, reconciliation::run_audit(app).await?);
+    let (zone, audit) = (&app.state.config.zone, run_audit(app).await?);
     let closed = app.with_db(notes::last_closed_day).await?.map(|day| day.day);
     let closed = match closed {
         Some(day) if day >= days.to.to_string() => "all of them".to_owned(),
