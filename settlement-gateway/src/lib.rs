@@ -38,4 +38,7 @@ pub mod storage;
 pub mod telemetry;
 
 #[doc(hidden)]
-pub use old_paths::*;
+pub use old_paths::{
+    audit, backup, clock, earlier, newer, payment_id, people, rebuild, register, store, traces,
+    wire, words, zone,
+};

@@ -21,4 +21,7 @@ pub use hundi_town::{demo, page, table, town};
 
 // Former paths.
 #[doc(hidden)]
-pub use {faults::*, harness::*};
+pub use {
+    faults::{chaos, power_cut},
+    harness::{browser, camera, counter, road, village},
+};
